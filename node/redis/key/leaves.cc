@@ -1,12 +1,10 @@
 #include "node/redis/key/leaves.h"
 
-#include <limits>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "node/redis/key/names.h"
 #include "node/redis/strings/hyperloglog.h"
-#include "node/redis/table/arguments.h"
+#include "proto/shared/fixed_point.h"
 
 namespace kv::redis {
 namespace {
@@ -72,24 +70,6 @@ std::string merged_string(std::string latest, const std::vector<Version>& concur
     if (const auto other = HyperLogLog::of(version.value.value_or(""), is_sound); other.has_value())
       all->join(*other);
   return all->to_text();
-}
-
-std::optional<std::string> with_increments(std::optional<std::string> set,
-                                           const std::optional<std::string>& added) {
-  if (!added.has_value()) return set;
-  if (!set.has_value()) return added;
-  const std::int64_t by = to_number(*added).value_or(0);
-  if (by == 0) return set;
-  const std::optional<std::int64_t> from = to_number(*set);
-  if (!from.has_value()) {
-    const std::optional<long double> decimal = to_decimal(*set);
-    return decimal.has_value() ? from_decimal(*decimal + static_cast<long double>(by)) : set;
-  }
-  std::int64_t sum = 0;
-  if (__builtin_add_overflow(*from, by, &sum))
-    sum = by > 0 ? std::numeric_limits<std::int64_t>::max()
-                 : std::numeric_limits<std::int64_t>::min();
-  return absl::StrCat(sum);
 }
 
 }  // namespace kv::redis

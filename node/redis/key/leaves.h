@@ -42,9 +42,4 @@ std::optional<std::string> read_value(KeyView& view, const Place& place);
 // Resolves concurrently assigned strings. Returns the union if they are HyperLogLogs, else `latest`.
 std::string merged_string(std::string latest, const std::vector<Version>& concurrent);
 
-// Returns the assigned value `set` plus the increments `added`. If `set` is not a number, the
-// increments are ignored, since their writers had not seen it.
-std::optional<std::string> with_increments(std::optional<std::string> set,
-                                           const std::optional<std::string>& added);
-
 }  // namespace kv::redis

@@ -13,9 +13,12 @@ namespace {
 
 using Pair = std::pair<std::uint64_t, std::uint64_t>;
 constexpr std::size_t kPairBytes = 16;
-// Left free at the ends, for what comes between later. Small enough for 2^51 elements at either end.
+// Left free at the ends, for what comes between later. Small enough for 2^50 elements at either end.
 constexpr std::uint64_t kGap = 1 << 12;
 constexpr std::uint64_t kMiddle = std::uint64_t{1} << 63;
+// Each millisecond has room for 256 pushes. Further ones take the positions of later times.
+constexpr std::uint64_t kPerMs = 256 * kGap;
+constexpr std::int64_t kLatestPushMs = kMiddle / 2 / kPerMs;  // In the year 2109.
 
 std::uint64_t number_at(const std::string& position, std::size_t at) {
   std::uint64_t number = 0;
@@ -68,6 +71,18 @@ std::string position_between(const std::string& lower, const std::string& upper,
     // The second is for a position that no node has made.
     is_below = is_below || low < high || at + kPairBytes >= upper.size();
   }
+}
+
+std::string position_of_push(const std::string& outermost, bool at_end, WallMs now, Rng& rng) {
+  std::string next =
+      at_end ? position_between(outermost, "", rng) : position_between("", outermost, rng);
+  if (KV_PLANTED(kPushIgnoresTime)) return next;
+  const std::uint64_t distance =
+      static_cast<std::uint64_t>(std::clamp<std::int64_t>(now.ms, 0, kLatestPushMs)) * kPerMs;
+  std::string timed;
+  append(timed, at_end ? kMiddle + distance : kMiddle - distance);
+  append(timed, pair_at(next, next.size() - kPairBytes).second);
+  return at_end ? std::max(next, timed) : std::min(next, timed);
 }
 
 }  // namespace kv::redis
