@@ -331,6 +331,8 @@ void add_requests(Plan& plan) {
   RequestLimits& limits = plan.cluster.core.requests;
   if (rng.below(3) == 0) limits.window_ms = rng.between(200, 10'000);
   if (rng.below(4) == 0) limits.most = 1 + rng.below(20);
+  if (Rng filters = stream(plan.seed, "request filters"); filters.below(2) == 0)
+    limits.filter_bytes = std::size_t{1} << filters.below(13);
   if (rng.below(3) == 0) count_only(plan);
   const std::int64_t late_ms = rng.below(2) == 0 ? 3'000 : plan.chaos_ms;
   std::vector<Action> again;
@@ -362,6 +364,12 @@ void add_strict(Plan& plan) {
     return static_cast<std::uint32_t>(rng.below(plan.cluster.shards.size()));
   };
   const std::uint64_t reads = 1 + rng.below(8);  // of ten
+  // In half of the seeds, every write has a request id, and the ids are archived soon.
+  const bool names_all = plan.seed % 1000 > 500;
+  if (names_all) {
+    plan.cluster.core.requests.window_ms = 10'000;
+    plan.cluster.core.requests.archive_batch = 1 + stream(plan.seed, "archive").below(3);
+  }
   std::vector<Action> actions;
   for (const Action& planned : plan.actions) {
     const bool stays = index(planned.kind) >= kFirstFault || planned.value % 3 == 0;
@@ -375,7 +383,8 @@ void add_strict(Plan& plan) {
                                           : Kind::kPut;
       action.node = any_node();
       action.value = 1 + actions.size();
-      action.request = action.kind != Kind::kGet && rng.below(8) == 0 ? action.value : 0;
+      action.request =
+          action.kind != Kind::kGet && (rng.below(8) == 0 || names_all) ? action.value : 0;
       actions.push_back(action);
       if (action.request == 0) continue;
       Action& again = actions.emplace_back(action);

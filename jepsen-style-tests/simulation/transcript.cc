@@ -149,6 +149,8 @@ void Scene::make_cluster(const Words& words) {
     if (option == "whole") options.redis_is_single_partition = true;
     if (option == "strict") options.core.recovers_votes = true;
     if (option == "window") options.core.requests.window_ms = value;
+    if (option == "archive") options.core.requests.archive_batch = value;
+    if (option == "filters") options.core.requests.filter_bytes = value;
     if (option == "upkeep") options.core.maintenance_interval_ms = value;
     if (option == "grace") options.core.expiry_grace_ms = value;
     if (option == "kept") options.kept_changes = value;
@@ -421,8 +423,12 @@ std::string Scene::plan(const Words& words) {
   asked.deadline = after_ms(cluster_->now(), 2000);
   asked.kind = words[0] == "plan"      ? ClientChange::Kind::kPlan
                : words[0] == "commit"  ? ClientChange::Kind::kCommit
+               : words[0] == "upgrade" ? ClientChange::Kind::kUpgrade
                : words[0] == "recover" ? ClientChange::Kind::kRecover
                                        : ClientChange::Kind::kAbort;
+  if (words[0] == "upgrade")
+    for (const Member& member : cluster_->ring().topology().members)
+      asked.known_formats[member.id] = kLatestFormat;
   for (std::size_t i = 2; i < words.size(); ++i) {
     if (words[0] == "commit" && i == 2)
       asked.version = static_cast<std::uint64_t>(number_of(words[i]));
@@ -649,7 +655,8 @@ std::string Scene::command(const Words& line) {
     out = events(node_of(words.at(1)));
   else if (what == "conflicts")
     out = conflicts();
-  else if (what == "plan" || what == "commit" || what == "abort" || what == "recover")
+  else if (what == "plan" || what == "commit" || what == "abort" || what == "recover" ||
+           what == "upgrade")
     out = plan(words);
   else if (what == "until")
     out = until(words);

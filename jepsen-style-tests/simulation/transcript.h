@@ -12,6 +12,7 @@
 //   follow NODE [without NODE...] (the cluster-wide watcher resumes there, and reads to the end)
 //   strict keys: cluster strict=1 window=MS upkeep=MS   put NODE strict:KEY VALUE [absent] [adds] [patient] [&: `answers` shows it]
 //     hold NODE NODE asks|takes|answers|pages|others... (such messages wait)   release NODE NODE   link NODE NODE (ends a cut)
+//   request ids: cluster filters=BYTES archive=IDS (RequestLimits)   upgrade NODE (to the latest format; it takes members=N)
 //   Redis: cluster whole=1 large=LEAVES format=2 grace=MS   redis NODE COMMAND ARGUMENT... [&]   hold NODE NODE replies
 //     pin NODE REGION (the database; it takes members=N)   resign NODE (it hands over, as before an orderly stop)
 //   regions: cluster regions=eu,eu,us,us (one for each node) delay=MS (the round trip between them)   the level `local`

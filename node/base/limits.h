@@ -41,7 +41,7 @@ constexpr std::int64_t kMaxTtlMs = 100LL * 365 * 24 * 3600 * 1000;
 constexpr std::int64_t kMaxExpiresMs = 1LL << 48;  // as far as an HLC reaches
 constexpr std::size_t kMaxRequestIdBytes = 64;
 // For how long a write with a request id is known again, from its time on; and how many of a partition at most. Each takes some
-// 110 bytes on disk. The limit keeps a client that has gone wild from filling it, and is far above what a partition can take in
+// 50 bytes on disk. The limit keeps a client that has gone wild from filling it, and is far above what a partition can take in
 // in that time.
 constexpr std::int64_t kRequestWindowMs = 10LL * 60 * 1000;
 constexpr std::uint64_t kMaxRequestsPerPartition = 20'000'000;

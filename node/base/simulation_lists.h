@@ -99,6 +99,10 @@
   X(kRequestDropped, "a request was forgotten, for its window had passed")                       \
   X(kRequestKept, "a request was kept longer, for a replica lacked its write")                   \
   X(kRequestAhead, "a request of a clock that was far ahead was given a time of here")           \
+  X(kRequestCopied, "a write with a request id was copied")                                      \
+  X(kRequestFilterShrunk, "a filter of request ids got less memory than it wanted")              \
+  X(kRequestFilterRebuilt, "a filter of request ids was rebuilt after a restart")                \
+  X(kRequestFormatsMixed, "a replica held request ids of two disk formats")                      \
   X(kDuplicateTakenBack, "what a request had added twice was taken back by an actor")            \
   X(kReadHedged, "a read asked a spare replica sooner than after the fixed time")                \
   X(kHedgeRefused, "a read did not ask a spare sooner, for the budget was used up")              \
@@ -153,6 +157,8 @@
   X(kStrictFollowedUp, "a strict version was proposed without a prepare")                        \
   X(kStrictFoundMade, "a coordinator found that its earlier proposal had won")                   \
   X(kStrictRepeated, "a request for a strict key was known")                                     \
+  X(kStrictFoundArchived, "a request for a strict key was found in an archive")                  \
+  X(kStrictArchiveRepaired, "a page carried several archived requests of one dot")               \
   X(kStrictExpired, "a strict value was found to have expired")                                  \
   X(kStrictRecalled, "a replica with a new disk votes about strict keys again")                  \
   X(kVoterRemembers, "a voter with a new disk found out what it may have said")                  \
@@ -294,6 +300,10 @@
   X(kRequestIgnored, "nobody looks whether a request has been made")                            \
   X(kRequestsDroppedEarly, "requests are forgotten before their window has passed")             \
   X(kRequestsNeverDropped, "requests are never forgotten")                                      \
+  X(kCopyForgetsRequest, "a replica that copies a write does not record its request id")        \
+  X(kRequestsBeyondMemoryLost, "request ids are not found if their filter got no memory")       \
+  X(kRequestFilterNotRebuilt, "the filters of request ids stay empty after a restart")          \
+  X(kLegacyRequestsIgnored, "request ids from before the vote on format 3 are not found")       \
   X(kForwardForgetsRequest, "a forwarded write does not say which request it is")               \
   X(kPageForgetsRequests, "a page does not name the requests of its dots")                      \
   X(kLaterAttemptCounts, "an attempt that is made late hides what was written since the first") \
@@ -372,6 +382,10 @@
   X(kStrictReserve, "promises end with the process")                                            \
   X(kStrictUnsynced, "a vote is told before it is on the disk")                                 \
   X(kStrictRequestForgotten, "a strict key does not know a request again")                      \
+  X(kStrictArchiveNotAsked, "a coordinator ignores the request ids that others archived")       \
+  X(kStrictArchiveTrusted, "a new coordinator follows up as if it had every archived id")       \
+  X(kStrictArchivesUndecided, "request ids are archived before their write is decided")         \
+  X(kStrictArchiveNotRepaired, "a page carries only one archived request id of a dot")          \
   X(kStrictFenceByClock, "a fence is the time of the coordinator's clock")                      \
   X(kStrictFollowsOthers, "a coordinator follows up on another one's ballot")                   \
   X(kStrictFenceAgain, "a follow-up uses the fences of its ballot again")                       \

@@ -77,7 +77,7 @@ void Promises::answer(Step& step, NodeIndex to, Partition partition, const elect
 void Promises::stamp_acknowledgements(Step& step) {
   if (peer_states_.ring.format() < kOrderFormat) return;
   // A batch that erases a partition cannot be read through, so a promise may have to stay unknown.
-  const bool may_read = step.tx.batch.ranges().empty();
+  const bool may_read = !step.tx.batch.erases_live_range();
   for (Envelope& envelope : step.effects.messages)
     if (auto* const ack = std::get_if<Ack>(&envelope.message.body))
       ack->promised = may_read ? promised(step.tx.view, envelope.message.partition)

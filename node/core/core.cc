@@ -104,7 +104,7 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       strict_commands_(peer_states_, time_debts_, Rng(Rng(rng_).next() ^ 2), options_.run_script,
                        options_.wants_key_events, commands_.size_limiter()),
       strict_(peer_states_, replicas_, router_, strict_commands_, Rng(Rng(rng_).next() ^ 2),
-              options.max_pending, options.requests.window_ms),
+              options.max_pending, options.requests),
       scrub_(options.scrub, peer_states_, replicas_, Rng(rng_).next()),
       maintenance_(replicas_),
       syncs_(options.sync_interval_ms),
@@ -394,7 +394,7 @@ absl::Status Core::deliver_to_replica(Step& step, NodeIndex from, Replica& repli
   if (const auto* retraction = std::get_if<Retraction>(&message.body))
     return replica.retract_conflicts(step.tx, *retraction);
   if (auto* probe = std::get_if<Probe>(&message.body)) {
-    keyspace_of(replica).lazy_deletes().set_peer_supports_provisional(
+    keyspace_of(replica).provisional_deletes().set_peer_supports_provisional(
         from, probe->knows_provisional_ends);
     sender_->set_takes_groups(from, probe->takes_groups);
     replication_->on_probe(step, from, replica, *probe, message.version);
@@ -687,6 +687,9 @@ CoreStatus Core::status(Now now) const {
   status.rolled_back_writes = timelines_->rolled_back_writes();
   status.replicas_discarded = quarantine_.discarded();
   status.waiting_command_bytes = receiver_->waiting_bytes();
+  for (const auto& [partition, replica] : replicas_)
+    status.request_ids += replica.requests().size();
+  status.request_filter_bytes = local_.request_filter_bytes();
   status.key_cache_bytes = local_.key_cache().bytes();
   status.max_key_cache_bytes = options_.key_cache_bytes;
   if (membership_.has_value() && ring_.is_member(peer_states_.self) && !remembers_votes())

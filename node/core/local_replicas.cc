@@ -87,6 +87,7 @@ Replica& LocalReplicas::add(Partition partition, storage::ReplicaState state,
                             const std::vector<NodeIndex>& others) {
   Replica& replica =
       replicas_.try_emplace(partition, partition, std::move(state), others, &events_).first->second;
+  replica.requests().share_budget(filter_budget_);
   keyspaces_.try_emplace(partition, replica, &keyspace_events_, &key_cache_);
   return replica;
 }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "node/keyspace/keyspace.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/replica.h"
+#include "node/replica/requests/name_filter.h"
 #include "node/storage/engine.h"
 
 namespace kv {
@@ -28,7 +30,9 @@ class LocalReplicas {
         self_(self),
         engine_(engine),
         rng_(rng),
-        key_cache_(options.key_cache_bytes) {}
+        key_cache_(options.key_cache_bytes),
+        filter_budget_(
+            std::make_shared<FilterBudget>(FilterBudget{options.requests.filter_bytes})) {}
   LocalReplicas(const LocalReplicas&) = delete;
   LocalReplicas& operator=(const LocalReplicas&) = delete;
 
@@ -39,6 +43,8 @@ class LocalReplicas {
   const KeyspaceEvents& keyspace_events() const { return keyspace_events_; }
   KeyCache& key_cache() { return key_cache_; }
   const KeyCache& key_cache() const { return key_cache_; }
+  // Returns the memory that the filters of request ids take.
+  std::size_t request_filter_bytes() const { return filter_budget_->used; }
   // Returns the disk format that the replicas may write now.
   std::uint32_t format() const { return std::max(options_.format, ring_.format()); }
 
@@ -96,6 +102,7 @@ class LocalReplicas {
   ReplicaEvents events_;
   KeyspaceEvents keyspace_events_;
   KeyCache key_cache_;
+  std::shared_ptr<FilterBudget> filter_budget_;
   Replicas replicas_;
   Keyspaces keyspaces_;
   std::set<Partition> leftovers_;  // The partitions whose data is to be erased.

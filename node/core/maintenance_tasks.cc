@@ -197,15 +197,20 @@ class OrphanSegmentsTask final : public MaintenanceTask {
   HlcClock& hlc_;
 };
 
-// Forgets the request ids that clients may no longer repeat.
+// Forgets the request ids that clients may no longer repeat, and rebuilds their filters after a restart.
 class RequestIdsTask final : public MaintenanceTask {
  public:
-  explicit RequestIdsTask(const CoreOptions& options) : options_(options) {}
+  RequestIdsTask(const CoreOptions& options, const PeerStates& peer_states)
+      : options_(options), peer_states_(peer_states) {}
 
   std::string_view name() const override { return "request_ids"; }
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
-    return replica.drop_requests(step.tx, step.now.wall, options_.requests, budget.entries);
+    if (replica.requests().size() == 0) return 0;
+    RequestClocks clocks{step.now.wall};
+    if (const auto time = strict::majority_time(peer_states_, replica.partition(), step.now))
+      clocks.majority = RequestClocks::Bounds{time->earliest, time->latest};
+    return replica.maintain_requests(step.tx, clocks, options_.requests, budget.entries);
   }
 
   std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const override {
@@ -214,6 +219,7 @@ class RequestIdsTask final : public MaintenanceTask {
 
  private:
   const CoreOptions& options_;
+  const PeerStates& peer_states_;
 };
 
 // Removes from stored contexts the dots that the replica clock covers.
@@ -269,7 +275,7 @@ void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& o
   scheduler.add(std::make_unique<ExpiredKeysTask>(options, peer_states, hlc, key_locks));
   scheduler.add(std::make_unique<LazyDeletesTask>(peer_states, hlc));
   scheduler.add(std::make_unique<OrphanSegmentsTask>(peer_states, hlc));
-  scheduler.add(std::make_unique<RequestIdsTask>(options));
+  scheduler.add(std::make_unique<RequestIdsTask>(options, peer_states));
   scheduler.add(std::make_unique<StripContextsTask>(peer_states, hlc));
   scheduler.add(std::make_unique<TrimConflictsTask>());
 }

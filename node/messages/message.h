@@ -510,6 +510,8 @@ struct StrictPrepare {
   std::string key;
   Hlc ballot;  // 0: it only looks, and wants no promise
   Hlc has;     // the time of the sender's version: only a later one is to be sent
+  // The names of the request ids that the receiver is to look up in its archive. From format 3 on.
+  std::vector<std::uint64_t> request_names{};
   bool operator==(const StrictPrepare&) const = default;
 };
 
@@ -535,6 +537,7 @@ struct StrictAnswer {
   bool has_voted = false;  // for that; or it has none
   std::optional<Version> version{};
   bool knows_follow_ups = false;  // the sender keeps request ids long enough for them
+  std::vector<storage::RequestRecord> requests{};  // Answers StrictPrepare::request_names.
   bool operator==(const StrictAnswer&) const = default;
 };
 

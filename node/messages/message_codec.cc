@@ -386,6 +386,7 @@ void encode(const StrictPrepare& ask, Record& out) {
   record->set_key(ask.key);
   record->set_ballot(ask.ballot.bits);
   record->set_has(ask.has.bits);
+  for (const std::uint64_t name : ask.request_names) record->add_request_names(name);
 }
 
 void encode(const StrictAccept& take, Record& out) {
@@ -403,6 +404,8 @@ void encode(const StrictAnswer& answer, Record& out) {
   record->set_held(answer.held.bits);
   record->set_has_voted(answer.has_voted);
   record->set_knows_follow_ups(answer.knows_follow_ups);
+  for (const storage::RequestRecord& request : answer.requests)
+    storage::request_to_record(request, record->add_requests());
   if (answer.version.has_value())
     storage::version_to_record(*answer.version, record->mutable_version());
 }
@@ -834,7 +837,8 @@ std::string strict_key(Reader& in, const std::string& key) {
 
 StrictPrepare decode(Reader& in, const Record::StrictAsk& record) {
   return {record.round(), strict_key(in, record.key()), in.hlc(record.ballot()),
-          in.hlc(record.has())};
+          in.hlc(record.has()),
+          std::vector<std::uint64_t>(record.request_names().begin(), record.request_names().end())};
 }
 
 StrictAccept decode(Reader& in, const Record::StrictTake& record) {
@@ -846,6 +850,7 @@ StrictAnswer decode(Reader& in, const Record::StrictAnswer& record) {
                       in.hlc(record.latest()), in.hlc(record.held()), record.has_voted()};
   if (record.has_version()) answer.version = in.version(record.version());
   answer.knows_follow_ups = record.knows_follow_ups();
+  for (const auto& request : record.requests()) answer.requests.push_back(in.request(request));
   return answer;
 }
 

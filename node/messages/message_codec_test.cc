@@ -172,7 +172,10 @@ Version any_strict_version() {
                                           any_hlc(),
                                           {{any_id(), any_hlc(), -7, coin()}},
                                           any_hlc(),
-                                          600});
+                                          600,
+                                          any_hlc(),
+                                          any_hlc(),
+                                          any_hlc()});
   return version;
 }
 
@@ -276,12 +279,16 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 20:
       return TopologyNews{any_bytes()};
     case 22:
-      return StrictPrepare{up_to(9), any_strict_key(), any_hlc(), any_hlc()};
+      return StrictPrepare{
+          up_to(9), any_strict_key(), any_hlc(), any_hlc(), {any_id().name, any_id().name}};
     case 23:
       return StrictAccept{up_to(9), any_strict_key(), any_strict_version()};
     case 24:
-      return StrictAnswer{up_to(9), StrictVerdict::kSuperseded, any_hlc(), any_hlc(),
-                          coin(),   any_strict_version(),       coin()};
+      return StrictAnswer{
+          up_to(9),  StrictVerdict::kSuperseded,
+          any_hlc(), any_hlc(),
+          coin(),    any_strict_version(),
+          coin(),    {{any_id(), any_dot(), any_hlc(), 0, true, -7, any_id().name}}};
     case 25:
       return RecoveryRequest{up_to(9)};
     case 26:

@@ -1,31 +1,40 @@
 #include "node/replica/anti_entropy.h"
 
+#include <algorithm>
 #include <limits>
 #include <map>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/replica/requests/strict_archive.h"
 #include "node/storage/keys.h"
 
 namespace kv {
-
-using storage::Family;
 
 namespace {
 
 // Sorts after every storage key. A full transfer whose cursor starts with it is sending request ids.
 constexpr char kBehindAllKeys[] = "\xff";
 
-// Appends the request that a log entry names, if it is still known.
+// Appends the request that a log entry names, if it is still known. For the dot of a strict key, it
+// is preceded by the other requests that the version has archived.
 absl::Status add_request(const Replica& replica, const storage::View& view, Dot dot,
                          std::optional<std::uint64_t> name,
                          std::vector<storage::RequestRecord>& out) {
   if (KV_PLANTED(kPageForgetsRequests)) return absl::OkStatus();
-  if (!name.has_value()) return absl::OkStatus();
-  const auto request = replica.requests().get(view, *name, dot);
-  if (!request.ok() || !request->has_value()) return request.status();
-  out.push_back(**request);
-  out.back().amount = 0;
+  const std::size_t first = out.size();
+  while (name.has_value() && out.size() - first < kMaxLineageRequests) {
+    const auto request = replica.requests().get(view, *name, dot);
+    if (!request.ok()) return request.status();
+    if (!request->has_value()) break;
+    out.push_back(**request);
+    out.back().amount = 0;
+    if (KV_PLANTED(kStrictArchiveNotRepaired)) break;
+    if (out.back().previous == 0) break;
+    KV_MARK(kStrictArchiveRepaired);
+    name = out.back().previous;
+  }
+  std::reverse(out.begin() + static_cast<std::ptrdiff_t>(first), out.end());
   return absl::OkStatus();
 }
 
@@ -33,6 +42,7 @@ absl::Status add_request(const Replica& replica, const storage::View& view, Dot 
 // will never ask for that dot again, so the version's request id has to come along now.
 absl::Status add_requests_of_versions(const Replica& replica, const storage::View& view,
                                       const Clock& missing, Item& item) {
+  if (storage::is_strict(item.key)) return absl::OkStatus();  // Its version holds the ids.
   for (const Version& version : item.object.versions) {
     if (item.dots.contains(version.dot) || !missing.contains(version.dot)) continue;
     const Dot dot = version.dot;
@@ -61,7 +71,7 @@ absl::Status answer_from_log(const Replica& replica, const storage::View& view,
   };
   std::map<std::string, Named> by_key;
   std::size_t named = 0;
-  std::size_t dots = 0;  // in the page
+  std::size_t dots = 0;  // In the page. A dot with several request ids counts once for each.
   std::size_t bytes = 0;
   absl::Status status;
   // See ReplicaOwner::AddToPage.
@@ -79,10 +89,12 @@ absl::Status answer_from_log(const Replica& replica, const storage::View& view,
     const std::string_view key = entry.storage_key;
     const auto [it, is_new] = by_key.try_emplace(std::string(key));
     it->second.dots.add(dot);
+    const std::size_t earlier = it->second.requests.size();
     status = add_request(replica, view, dot, entry.request, it->second.requests);
     if (!status.ok()) return false;
     ++named;
-    ++dots;
+    const std::size_t weight = std::max<std::size_t>(it->second.requests.size() - earlier, 1);
+    dots += weight;
     if (!is_new) return true;
     auto object = replica.read(view, key);
     bool is_left_out = absl::IsDataLoss(object.status());
@@ -90,7 +102,7 @@ absl::Status answer_from_log(const Replica& replica, const storage::View& view,
     if (is_left_out) {
       KV_MARK(kDamageSkipped);  // The other objects can still be handed over.
       by_key.erase(it);
-      --dots;
+      dots -= weight;
       return true;
     }
     if (!object.ok()) {
@@ -138,26 +150,16 @@ absl::Status answer_from_log(const Replica& replica, const storage::View& view,
   return replica.record_if_corrupt(status);
 }
 
-// `after` is the key of the last request record that was sent, without the prefix of the index.
+// `after` is a cursor of RequestIndex::page().
 absl::Status answer_requests(const Replica& replica, const storage::View& view,
                              std::string_view after, const PageLimits& limits, SyncPage& page) {
-  const std::string prefix = storage::requests_prefix(replica.partition());
-  const std::string from = after.empty() ? prefix : storage::next_key(prefix + std::string(after));
-  absl::Status corrupt;
-  const absl::Status status =
-      view.scan(Family::kMeta, from, storage::prefix_end(prefix), [&](auto key, auto value) {
-        page.more = page.requests.size() >= limits.dots;
-        if (page.more) return false;
-        auto request = storage::decode_request(value);
-        corrupt = request.status();
-        if (!request.ok()) return false;
-        request->amount = 0;
-        page.requests.push_back(*request);
-        page.last = kBehindAllKeys + std::string(key.substr(prefix.size()));
-        return true;
-      });
-  if (!page.more) page.last.clear();
-  return replica.record_if_corrupt(status.ok() ? corrupt : status);
+  auto found = replica.requests().page(view, after, limits.dots);
+  if (!found.ok()) return replica.record_if_corrupt(found.status());
+  page.requests = std::move(found->requests);
+  for (storage::RequestRecord& request : page.requests) request.amount = 0;
+  page.more = !found->cursor.empty();
+  if (page.more) page.last = kBehindAllKeys + found->cursor;
+  return absl::OkStatus();
 }
 
 absl::Status answer_full(const Replica& replica, const storage::View& view,

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/replica/requests/strict_archive.h"
 #include "node/resolution/sums.h"
 #include "node/storage/keys.h"
 
@@ -17,7 +19,7 @@ namespace {
 // Classifies `request`, which has arrived for the first time. `known` are the stored records with
 // its name, ordered by dot.
 void compare_attempts(Actor self, const Policy& policy, const RequestRecord& request,
-                      const std::vector<RequestRecord>& known, IncomingRequests& requests) {
+                      const std::vector<StoredRequest>& known, IncomingRequests& requests) {
   const RequestRecord* least = nullptr;
   for (const RequestRecord& other : known) {
     if (other.id != request.id) continue;
@@ -37,17 +39,27 @@ absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
                                                    const storage::ReplicaState& replica,
                                                    const Item& item) {
   IncomingRequests requests;
-  std::map<Dot, RequestRecord> fresh;
-  std::map<Dot, RequestRecord> superfluous;
+  requests.all = item.requests;
+  for (const Version& version : item.object.versions)
+    if (!replica.clock.contains(version.dot))
+      for (const RequestRecord& request : archived_by(version)) requests.all.push_back(request);
+  std::stable_sort(requests.all.begin(), requests.all.end(),
+                   [](const RequestRecord& a, const RequestRecord& b) { return a.dot < b.dot; });
+  std::set<std::pair<std::uint64_t, Dot>> seen;
+  std::map<Dot, StoredRequest> superfluous;
   const Policy& policy = storage::policy_of(item.key);
-  for (const RequestRecord& request : item.requests) {
+  for (const RequestRecord& request : requests.all) {
+    if (!seen.emplace(request.id.name, request.dot).second) continue;
     const auto known = index.named(view, request.id.name);
     if (!known.ok()) return known.status();
-    fresh.emplace(request.dot, request);
+    if (std::none_of(known->begin(), known->end(),
+                     [&](const RequestRecord& other) { return other.dot == request.dot; }))
+      requests.fresh.push_back(request);
+    // Several versions of a strict key may archive one request, which was still made only once.
+    if (request.is_strict) continue;
     if (!replica.clock.contains(request.dot))
       compare_attempts(replica.actor, policy, request, *known, requests);
-    for (const RequestRecord& other : *known) {
-      if (other.dot == request.dot) fresh.erase(request.dot);
+    for (const StoredRequest& other : *known) {
       bool is_earlier = request.dot < other.dot;
       if (KV_PLANTED(kDuplicatesAllTakenBack)) is_earlier = true;
       if (other.dot.actor == replica.actor && other.id == request.id && is_earlier &&
@@ -55,7 +67,6 @@ absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
         superfluous.emplace(other.dot, other);
     }
   }
-  for (const auto& [dot, request] : fresh) requests.fresh.push_back(request);
   for (const auto& [dot, request] : superfluous) requests.superfluous.push_back(request);
   return requests;
 }
@@ -95,7 +106,7 @@ void Corrector::remove_deleted(const Object& before) {
   }
 }
 
-void Corrector::undo(RequestRecord own, RequestIndex& index, storage::WriteBatch& batch) {
+void Corrector::undo(StoredRequest own, const RequestIndex& index, storage::WriteBatch& batch) {
   if (KV_PLANTED(kDuplicateKept)) return;
   if (storage::policy_of(key_).keeps_each()) {
     const bool is_there =

@@ -16,16 +16,18 @@
 
 #include "absl/functional/function_ref.h"
 #include "node/messages/message.h"
-#include "node/replica/request_index.h"
+#include "node/replica/requests/request_index.h"
 #include "node/resolution/policy.h"
 
 namespace kv {
 
 // How the request ids that arrive with an object relate to those that the replica knows.
 struct IncomingRequests {
-  std::vector<storage::RequestRecord> fresh;  // The records that are not stored yet.
+  // The records that arrive, ordered by dot. They include those that a new strict version archives.
+  std::vector<storage::RequestRecord> all;
+  std::vector<storage::RequestRecord> fresh;  // Those that are not stored yet.
   // This actor's attempts that must be undone, because one with a lesser dot has arrived.
-  std::vector<storage::RequestRecord> superfluous;
+  std::vector<StoredRequest> superfluous;
   // Pairs of this actor's attempt, which has counted so far, and an arriving one of that request.
   std::vector<std::pair<Dot, Dot>> also_own;
   // Under an ordered policy: arriving attempts, each with the timestamp of an earlier attempt.
@@ -63,7 +65,7 @@ class Corrector {
   void remove_deleted(const Object& before);
   // Undoes a superfluous attempt: removes its sibling, or subtracts its amount and clears that in
   // the index, so that it is subtracted only once.
-  void undo(storage::RequestRecord own, RequestIndex& index, storage::WriteBatch& batch);
+  void undo(StoredRequest own, const RequestIndex& index, storage::WriteBatch& batch);
 
  private:
   void issue(Change change, WallMs expires = {});

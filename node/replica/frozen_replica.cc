@@ -10,6 +10,7 @@ FrozenReplica::FrozenReplica(const Replica& replica, const storage::Engine& engi
                              const storage::WriteBatch& batch)
     : stored_(engine.snapshot()), replica_(replica.partition(), replica.state(), {}) {
   replica_.use_format(1, replica.voted_format());
+  replica_.requests() = replica.requests();  // Both share the filters.
   const std::string prefix = storage::partition_prefix(replica.partition());
   for (const auto& [key, change] : batch.changes()) {
     const auto& [family, name] = key;

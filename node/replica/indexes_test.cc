@@ -5,7 +5,7 @@
 
 #include "node/replica/context_index.h"
 #include "node/replica/due_index.h"
-#include "node/replica/request_index.h"
+#include "node/replica/requests/request_index.h"
 #include "node/storage/memory_engine.h"
 
 namespace kv {
@@ -80,7 +80,7 @@ TEST_F(IndexesTest, ARequestIsBacklogFromTheEndOfItsWindowUntilItIsDropped) {
   EXPECT_EQ(index.size(), 1U);
   EXPECT_EQ(index.backlog(tx_.view, WallMs{1099}, limits, 10), 0U);
   EXPECT_EQ(index.backlog(tx_.view, WallMs{1100}, limits, 10), 1U);
-  ASSERT_TRUE(index.drop_old(tx_, WallMs{1100}, limits, 10, [](Dot) { return true; }).ok());
+  ASSERT_TRUE(index.maintain(tx_, {WallMs{1100}}, limits, 10, [](Dot) { return true; }).ok());
   EXPECT_EQ(index.size(), 0U);
   EXPECT_EQ(index.backlog(tx_.view, WallMs{1100}, limits, 10), 0U);
 }

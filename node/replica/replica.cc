@@ -1,6 +1,7 @@
 #include "node/replica/replica.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 
 #include "absl/container/inlined_vector.h"
@@ -8,6 +9,7 @@
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/replica/requests/strict_archive.h"
 #include "node/replica/scrub.h"
 #include "node/resolution/sums.h"
 #include "node/ring/topology.h"
@@ -18,6 +20,9 @@ namespace kv {
 using storage::Family;
 
 namespace {
+
+// The record of one write, or none if it has no request id.
+using RequestOfWrite = absl::InlinedVector<storage::RequestRecord, 1>;
 
 // True if the write stores a version. A delete leaves a tombstone only under an ordered policy.
 bool leaves_version(const Policy& policy, const Version& version) {
@@ -143,8 +148,7 @@ bool is_plain_overwrite(const Delta& delta, const Policy& policy, const Object& 
     return is_lasting(version) && delta.context.contains(version.dot);
   };
   const bool leaves_tombstone = !delta.version.value.has_value() && policy.is_ordered();
-  if (delta.request.has_value() || delta.version.expires.ms != 0 || leaves_tombstone ||
-      storage::is_strict(delta.key) ||
+  if (delta.version.expires.ms != 0 || leaves_tombstone || storage::is_strict(delta.key) ||
       !std::all_of(before.versions.begin(), before.versions.end(), is_replaced))
     return false;
   // What the context names beyond the clock would be stored with the version.
@@ -223,7 +227,8 @@ Actor fresh_actor(Rng& rng) {
 std::size_t item_bytes(const Item& item) {
   std::size_t bytes = item.key.size() + 64;
   for (const Version& version : item.object.versions)
-    bytes += 32 + (version.value ? version.value->size() : 0);
+    bytes += 32 + (version.value ? version.value->size() : 0) +
+             (version.lineage ? version.lineage->requests.size() * sizeof(Lineage::Request) : 0);
   return bytes;
 }
 
@@ -237,7 +242,7 @@ void erase_partition(storage::WriteBatch& batch, Partition partition) {
         storage::expiry_prefix(partition), storage::conflict_prefix(partition),
         storage::requests_prefix(partition), storage::request_age_prefix(partition),
         storage::orphans_prefix(partition), storage::pins_prefix(partition),
-        storage::staged_prefix(partition)})
+        storage::staged_prefix(partition), storage::generations_key(partition)})
     batch.erase_range(Family::kMeta, index, storage::prefix_end(index));
   batch.erase(Family::kMeta, storage::replica_key(partition));
   batch.erase(Family::kMeta, storage::timeline_key(partition));
@@ -394,7 +399,7 @@ void Replica::add_to_log(storage::WriteBatch& batch, Dot dot, const storage::Log
 
 void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key, const Clock& dots,
                              const Clock& perishable,
-                             const std::vector<storage::RequestRecord>& requests) {
+                             std::span<const storage::RequestRecord> requests) {
   const Clock fresh = dots.minus(state_.clock);
   if (fresh.empty()) return;
   mark_dirty();
@@ -407,8 +412,10 @@ void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key,
   }
   for_each_dot(fresh, [&](Dot dot) {
     storage::LogEntry entry{perishable.contains(dot), key, {}};
-    for (const storage::RequestRecord& request : requests)
-      if (request.dot == dot) entry.request = request.id.name;
+    const auto end = std::partition_point(requests.begin(), requests.end(),
+                                          [&](const auto& each) { return each.dot <= dot; });
+    if (end != requests.begin() && std::prev(end)->dot == dot)
+      entry.request = std::prev(end)->id.name;
     add_to_log(batch, dot, entry);
   });
 }
@@ -425,7 +432,8 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   const WallMs wall = tx.wall;
   const auto object = read(tx.view, key);
   if (!object.ok()) return object.status();
-  const absl::Status ready = conflicts_.ready(tx.view);
+  absl::Status ready = conflicts_.ready(tx.view);
+  if (ready.ok() && write.request.has_value()) ready = requests_.ready(tx.view);
   if (!ready.ok()) return record_if_corrupt(ready);
   const Object& current = observed != nullptr ? observed->object : *object;
   const bool has_expired = std::any_of(current.versions.begin(), current.versions.end(),
@@ -451,7 +459,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   const Hlc floor =
       awaited_peers_.empty() ? state_.floor : std::max(state_.floor, hlc.latest_elsewhere(wall));
   const Hlc seen = latest_seen(*object, write, floor);
-  std::vector<storage::RequestRecord> requests;
+  RequestOfWrite requests;
   if (write.request.has_value())
     requests.push_back({*write.request, dot, {}, amount_of(policy, write.value)});
   auto change = policy.admit(seen_by_client, dot, std::move(write.value),
@@ -474,7 +482,9 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
 
   KV_ISSUED(delta);
   std::optional<std::uint64_t> copy_state;
-  if (!peers_.empty() && is_plain_overwrite(delta, policy, *object, state_.clock))
+  // Earlier releases would copy the write without recording its request id.
+  const bool may_be_copied = !delta.request.has_value() || voted_format_ >= kRequestsFormat;
+  if (!peers_.empty() && may_be_copied && is_plain_overwrite(delta, policy, *object, state_.clock))
     copy_state = state_digest(key, policy);
   journal_unseen(conflicts_, owner_, tx, delta, object->versions, observed);
   if (KV_PLANTED(kForgetsSuperseded) && peers_.empty())
@@ -502,12 +512,9 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
     delta.state = *copy_state;
     delta.replaces = object->versions.empty() ? Replaces::kNothing : Replaces::kValue;
   }
-  for (storage::RequestRecord& record : requests) {
-    if (KV_PLANTED(kRequestUnrecorded)) break;
-    record.hlc = delta.version.hlc;
-    requests_.add(tx.batch, record);
-    update_request_count();
-  }
+  for (storage::RequestRecord& record : requests) record.hlc = delta.version.hlc;
+  if (KV_PLANTED(kRequestUnrecorded)) requests.clear();
+  add_requests(tx, requests);
   tx.batch.announce(object_key(key), Clock{dot});
   return delta;
 }
@@ -519,14 +526,19 @@ absl::Status Replica::clean_up(Transaction& tx, HlcClock& hlc, KeyWrite change) 
   return absl::OkStatus();
 }
 
-void Replica::vote(Transaction& tx, const std::string& key, const Object& held,
-                   const Version& version) {
+absl::Status Replica::vote(Transaction& tx, const std::string& key, const Object& held,
+                           const Version& version) {
+  const std::vector<storage::RequestRecord> archived = archived_by(version);
+  const absl::Status status = requests_.add_missing(tx, archived);
+  update_request_count();
+  if (!status.ok()) return record_if_corrupt(status);
   if (version.dot == next_dot()) KV_ISSUED((Delta{key, version, Clock{version.dot}}));
   const bool is_new = !state_.clock.contains(version.dot);
   Object after{{version}, held.context, version.hlc};
-  mark_processed(tx.batch, key, Clock{version.dot}, perishables_of(after));
+  mark_processed(tx.batch, key, Clock{version.dot}, perishables_of(after), archived);
   encode_and_commit(tx, ChangeCause::kVote, key, held, after);
   if (is_new) tx.batch.announce(object_key(key), Clock{version.dot});
+  return absl::OkStatus();
 }
 
 absl::Status Replica::mend(Transaction& tx, const std::string& key,
@@ -576,6 +588,9 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
     return std::nullopt;
   if (owner_ != nullptr && !owner_->accepts_copy(write.key, !plain.value.has_value()))
     return std::nullopt;
+  const auto is_new = is_new_request(tx.view, write.request);
+  if (!is_new.ok()) return is_new.status();
+  if (!*is_new) return std::nullopt;
   absl::Status ready = conflicts_.ready(tx.view);
   if (ready.ok() && !conflicts_.empty())
     ready = conflicts_.take_back_seen(tx, to_delta(group, write));
@@ -584,7 +599,15 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   mark_dirty();
   state_.clock.add(plain.dot);
   if (is_transactional(write.key)) predecessors_.add(plain.dot);
-  add_to_log(tx.batch, plain.dot, {false, write.key});
+  storage::LogEntry entry{false, write.key};
+  if (write.request.has_value()) {
+    KV_MARK(kRequestCopied);
+    entry.request = write.request->name;
+    RequestOfWrite requests{storage::RequestRecord{*write.request, plain.dot, plain.hlc}};
+    if (KV_PLANTED(kCopyForgetsRequest)) requests.clear();
+    add_requests(tx, requests);
+  }
+  add_to_log(tx.batch, plain.dot, entry);
   if (KV_PLANTED(kDotWithoutObject) && plain.dot.counter % 16 == 0) return plain;
   commit(tx, {.cause = ChangeCause::kCopy,
               .key = write.key,
@@ -611,10 +634,15 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
   // Most deltas supersede all that is stored. This shortcut spares them the copies of apply_items().
   const auto mine = read(tx.view, delta.key);
   if (!mine.ok()) return mine.status();
-  if (!delta.request.has_value() && transfers.empty() && !is_installing() &&
-      has_seen_all(delta, *mine)) {
+  const auto is_new = is_new_request(tx.view, delta.request);
+  if (!is_new.ok()) return is_new.status();
+  RequestOfWrite requests;
+  if (delta.request.has_value())
+    requests.push_back({*delta.request, delta.version.dot, delta.version.hlc});
+  if (*is_new && !is_known && transfers.empty() && !is_installing() && has_seen_all(delta, *mine)) {
     Object object{{delta.version}, delta.context};
-    mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object));
+    mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object), requests);
+    add_requests(tx, requests);
     lost_.reset();
     encode_and_commit(tx, ChangeCause::kJoin, delta.key, *mine, object);
     tx.batch.announce(object_key(delta.key), Clock{delta.version.dot});
@@ -622,8 +650,7 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
   }
   std::vector<Item> items(1);  // filled in place: a value may be large
   items[0].key = delta.key;
-  if (delta.request.has_value())
-    items[0].requests.push_back({*delta.request, delta.version.dot, delta.version.hlc, 0});
+  items[0].requests.assign(requests.begin(), requests.end());
   if (is_known) return apply_items(tx, items, transfers, Clock{});
   if (leaves_version(storage::policy_of(delta.key), delta.version))
     items[0].object.versions.push_back(delta.version);
@@ -668,7 +695,7 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
   for (const Item& item : items) {
     auto object = read(tx.view, item.key);
     if (!object.ok()) return object.status();
-    if (!item.requests.empty()) {
+    if (!item.requests.empty() || storage::is_strict(item.key)) {
       auto found = classify_requests(tx.view, requests_, state_, item);
       if (!found.ok()) return record_if_corrupt(found.status());
       requests.emplace(mine.size(), *std::move(found));
@@ -676,19 +703,19 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
     mine.push_back(*std::move(object));
   }
   const Clock known = state_.clock;
-  for (const Item& item : items) {
-    mark_processed(tx.batch, item.key, is_hidden(item) ? item.dots : dots_with_versions(item),
-                   perishables_of(item.object), item.requests);
-  }
   const IncomingRequests none;
-  for (std::size_t i = 0; i < items.size(); ++i) {
+  const auto requests_of = [&](std::size_t i) -> const IncomingRequests& {
     const auto found = requests.find(i);
-    join_item(tx, items[i], their_clock, known, transfers, mine[i],
-              found == requests.end() ? none : found->second);
+    return found == requests.end() ? none : found->second;
+  };
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    const Item& item = items[i];
+    mark_processed(tx.batch, item.key, is_hidden(item) ? item.dots : dots_with_versions(item),
+                   perishables_of(item.object), requests_of(i).all);
   }
-  for (const auto& [i, found] : requests)
-    for (const storage::RequestRecord& request : found.fresh) requests_.add(tx.batch, request);
-  update_request_count();
+  for (std::size_t i = 0; i < items.size(); ++i)
+    join_item(tx, items[i], their_clock, known, transfers, mine[i], requests_of(i));
+  for (const auto& [i, found] : requests) add_requests(tx, found.fresh);
   return absl::OkStatus();
 }
 
@@ -745,8 +772,7 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   Corrector corrector(item.key, mine, requests, get_next_dot, on_issued);
   if (undone != nullptr) corrector.restore(*undone);
   corrector.remove_deleted(before);
-  for (const storage::RequestRecord& own : requests.superfluous)
-    corrector.undo(own, requests_, tx.batch);
+  for (const StoredRequest& own : requests.superfluous) corrector.undo(own, requests_, tx.batch);
   const bool values_differ = !same_values(mine, before);
   bool announced = values_differ || !fresh.empty();
   if (KV_PLANTED(kWatchForgetsLost)) announced = values_differ;
@@ -928,13 +954,27 @@ absl::StatusOr<std::optional<storage::RequestRecord>> Replica::find_request(
   return found;
 }
 
-absl::StatusOr<std::size_t> Replica::drop_requests(Transaction& tx, WallMs wall,
-                                                   const RequestLimits& limits, std::size_t limit) {
+absl::StatusOr<std::size_t> Replica::maintain_requests(Transaction& tx, const RequestClocks& clocks,
+                                                       const RequestLimits& limits,
+                                                       std::size_t limit) {
   auto done =
-      requests_.drop_old(tx, wall, limits, limit, [this](Dot dot) { return is_stable(dot); });
-  if (!done.ok()) return record_if_corrupt(done.status());
+      requests_.maintain(tx, clocks, limits, limit, [this](Dot dot) { return is_stable(dot); });
   update_request_count();
+  if (!done.ok()) return record_if_corrupt(done.status());
   return done;
+}
+
+absl::StatusOr<bool> Replica::is_new_request(const storage::View& view,
+                                             const std::optional<RequestId>& id) const {
+  if (!id.has_value()) return true;
+  const auto known = requests_.named(view, id->name);
+  if (!known.ok()) return record_if_corrupt(known.status());
+  return known->empty();
+}
+
+void Replica::add_requests(Transaction& tx, std::span<const storage::RequestRecord> requests) {
+  for (const storage::RequestRecord& request : requests) requests_.add(tx, request);
+  update_request_count();
 }
 
 void Replica::update_request_count() {
@@ -1086,7 +1126,7 @@ void Replica::discard(storage::WriteBatch& batch, Rng& rng) {
   durable_ = {};
   contexts_.reset();
   due_.reset();
-  requests_ = RequestIndex(partition_, 0);
+  requests_.reset();
   conflicts_.clear();
   corrected_ = false;
   predecessors_.reset();
@@ -1123,6 +1163,7 @@ void Replica::note_durable(const Clock& clock) {
 
 void Replica::use_format(std::uint32_t directory_format, std::uint32_t voted) {
   if (directory_format >= 2) log_.allow_groups();
+  if (voted >= kRequestsFormat) requests_.allow_generations();
   voted_format_ = voted;
   orders_commands_ = voted >= kOrderFormat;
   expects_format_vote_ = voted < directory_format;

@@ -19,6 +19,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -39,7 +40,7 @@
 #include "node/replica/predecessors.h"
 #include "node/replica/replica_events.h"
 #include "node/replica/replica_owner.h"
-#include "node/replica/request_index.h"
+#include "node/replica/requests/request_index.h"
 #include "node/replica/step.h"
 #include "node/resolution/policy.h"
 #include "node/storage/keys.h"
@@ -158,8 +159,9 @@ class Replica {
                                                            const GroupWrite& write);
 
   // Replaces `held`, the stored object of a strict key, by a version that this replica votes for.
-  // Precondition: `held` has no later version.
-  void vote(Transaction& tx, const std::string& key, const Object& held, const Version& version);
+  // It also stores the request ids that the version archives. Precondition: `held` has no later version.
+  absl::Status vote(Transaction& tx, const std::string& key, const Object& held,
+                    const Version& version);
 
   // Replaces the key's lasting versions (scrub.h) by `lasting`, and tells watchers. It issues no
   // dot, because the clocks were right.
@@ -233,6 +235,7 @@ class Replica {
   const Conflicts& conflicts() const { return conflicts_; }
   Conflicts& conflicts() { return conflicts_; }
   const RequestIndex& requests() const { return requests_; }
+  RequestIndex& requests() { return requests_; }
   const ContextIndex& contexts() const { return contexts_; }
   ContextIndex& contexts() { return contexts_; }
   // The objects with versions that expire or can be dropped later. The owner may add its own entries.
@@ -244,9 +247,9 @@ class Replica {
   void mark_pruned(const Clock& dots, bool is_cut);
   // Orders all future local writes after `hlc`, the timestamp of a dropped version.
   void raise_floor(Hlc hlc);
-  // Forgets old request ids, as RequestIndex::drop_old() does.
-  absl::StatusOr<std::size_t> drop_requests(Transaction& tx, WallMs wall,
-                                            const RequestLimits& limits, std::size_t limit);
+  // Forgets old request ids and rebuilds their filters, as RequestIndex::maintain() does.
+  absl::StatusOr<std::size_t> maintain_requests(Transaction& tx, const RequestClocks& clocks,
+                                                const RequestLimits& limits, std::size_t limit);
 
   // ---- The other replicas ---------------------------------------------------------------------------
 
@@ -339,10 +342,11 @@ class Replica {
                const Object& after);
 
   // Adds the new ones of `dots` to the clock and the log. The log flags those in `perishable`, whose
-  // versions garbage collection will drop, and names the request ids of those in `requests`.
+  // versions garbage collection will drop, and names the request ids of those in `requests`,
+  // which must be ordered by dot.
   void mark_processed(storage::WriteBatch& batch, const std::string& key, const Clock& dots,
                       const Clock& perishable,
-                      const std::vector<storage::RequestRecord>& requests = {});
+                      std::span<const storage::RequestRecord> requests = {});
   void add_to_log(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry);
 
   // Joins all items, or none if a read fails. `their_clock` completes the items' contexts.
@@ -375,6 +379,10 @@ class Replica {
 
   // Returns the engine's key for an object. It is valid until the next call.
   std::string_view object_key(std::string_view key);
+  // True if there is no request id, or no record has its name, so that the write cannot be a duplicate.
+  absl::StatusOr<bool> is_new_request(const storage::View& view,
+                                      const std::optional<RequestId>& id) const;
+  void add_requests(Transaction& tx, std::span<const storage::RequestRecord> requests);
   // Copies the size of the request index into the replica record.
   void update_request_count();
   // Ends the rebuild if the replica has caught up.

@@ -80,8 +80,10 @@ TEST_F(ReplicaOwnerTest, EveryKindOfChangeIsObservedOnce) {
   owned_->note_peer(peer_.index(), owned_->clock(), owned_->clock());
   owned_.change([&](Transaction& tx) {
     EXPECT_TRUE(prune_log(*owned_, tx, WallMs{10'000}, 100).ok());
-    owned_->vote(tx, storage::storage_key({PolicyKind::kStrict, "locks"}, "k"), {},
-                 {owned_->next_dot(), hlc_from_wall(WallMs{2000}), "voted"});
+    EXPECT_TRUE(owned_
+                    ->vote(tx, storage::storage_key({PolicyKind::kStrict, "locks"}, "k"), {},
+                           {owned_->next_dot(), hlc_from_wall(WallMs{2000}), "voted"})
+                    .ok());
   });
   EXPECT_EQ(causes_, (std::vector{ChangeCause::kCopy, ChangeCause::kJoin, ChangeCause::kJoin,
                                   ChangeCause::kMend, ChangeCause::kWrite, ChangeCause::kRewrite,

@@ -73,7 +73,9 @@ TEST(Replica, ItsVoteIsNoPartOfWhatScrubCompares) {
   ReplicaOnDisk replica(0);
   const Version version{replica->next_dot(), Hlc{5}, "v", {}};
   replica.change([&](Transaction& tx) {
-    replica->vote(tx, storage::storage_key({PolicyKind::kStrict, "locks"}, "k"), {}, version);
+    EXPECT_TRUE(
+        replica->vote(tx, storage::storage_key({PolicyKind::kStrict, "locks"}, "k"), {}, version)
+            .ok());
     EXPECT_EQ(kv::read_lasting(*replica, tx.view, "", "", 1000).value().items.at(0).object,
               (Object{{version}, {}}));
   });

@@ -18,8 +18,13 @@ const std::string kVisits = storage::storage_key({PolicyKind::kCounter, "visits"
 const RequestId kId{7, 70};
 const RequestLimits kLimits{10'000, 8};
 
-class Requests : public testing::Test {
+// The parameter is the disk format.
+class Requests : public testing::TestWithParam<std::uint32_t> {
  protected:
+  Requests() {
+    for (ReplicaOnDisk* at : {&a_, &b_, &c_}) at->reopen(GetParam());
+  }
+
   // An addition to a counter, or with another key a put.
   Delta write(ReplicaOnDisk& at, std::optional<std::string> value,
               const std::optional<RequestId>& id = kId, const std::string& key = kVisits) {
@@ -47,7 +52,7 @@ class Requests : public testing::Test {
 
   void drop(ReplicaOnDisk& at, std::int64_t wall_ms) {
     at.change([&](Transaction& tx) {
-      EXPECT_TRUE(at->drop_requests(tx, WallMs{wall_ms}, kLimits, 100).ok());
+      EXPECT_TRUE(at->maintain_requests(tx, {WallMs{wall_ms}}, kLimits, 100).ok());
     });
   }
 
@@ -74,7 +79,9 @@ class Requests : public testing::Test {
   ReplicaOnDisk a_{0}, b_{1}, c_{2};
 };
 
-TEST_F(Requests, AreRecordedInTheBatchOfTheirWrite) {
+INSTANTIATE_TEST_SUITE_P(Formats, Requests, testing::Values(2U, 3U));
+
+TEST_P(Requests, AreRecordedInTheBatchOfTheirWrite) {
   write(a_, "1", {});
   const std::size_t before = a_.engine().unsynced();
   const Delta delta = write(a_, "5");
@@ -101,7 +108,7 @@ std::optional<std::string> shown(ReplicaOnDisk& at, const std::string& key) {
   return std::nullopt;
 }
 
-TEST_F(Requests, ALateAttemptDoesNotHideWhatWasWrittenSince) {
+TEST_P(Requests, ALateAttemptDoesNotHideWhatWasWrittenSince) {
   const Delta first = write(a_, "first", kId, kName);
   b_.apply(first);
   b_.apply(write(a_, "second", {}, kName));
@@ -115,7 +122,7 @@ TEST_F(Requests, ALateAttemptDoesNotHideWhatWasWrittenSince) {
   EXPECT_EQ(a_.stored_state().clock, c_.stored_state().clock);
 }
 
-TEST_F(Requests, ALateAttemptDoesNotUndoADelete) {
+TEST_P(Requests, ALateAttemptDoesNotUndoADelete) {
   b_.apply(write(a_, "first", kId, kName));
   b_.apply(write(a_, std::nullopt, {}, kName));
   const Delta late = write(c_, "first", kId, kName);
@@ -125,7 +132,7 @@ TEST_F(Requests, ALateAttemptDoesNotUndoADelete) {
   for (ReplicaOnDisk* at : {&a_, &b_, &c_}) EXPECT_EQ(shown(*at, kName), std::nullopt);
 }
 
-TEST_F(Requests, WhoDeletesOneAttemptHasDeletedTheRequest) {
+TEST_P(Requests, WhoDeletesOneAttemptHasDeletedTheRequest) {
   int keys = 0;
   for (const PolicyKind kind :
        {PolicyKind::kSiblings, PolicyKind::kRegister, PolicyKind::kFlag, PolicyKind::kCounter}) {
@@ -146,7 +153,7 @@ TEST_F(Requests, WhoDeletesOneAttemptHasDeletedTheRequest) {
   }
 }
 
-TEST_F(Requests, AWriteWithoutAnIdLeavesNoTrace) {
+TEST_P(Requests, AWriteWithoutAnIdLeavesNoTrace) {
   const Delta delta = write(a_, "5", {});
   EXPECT_EQ(a_->requests().size(), 0U);
   EXPECT_EQ(delta.request, std::nullopt);
@@ -154,7 +161,7 @@ TEST_F(Requests, AWriteWithoutAnIdLeavesNoTrace) {
   drop(a_, 1'000'000);
 }
 
-TEST_F(Requests, ADeltaTellsOfThem) {
+TEST_P(Requests, ADeltaTellsOfThem) {
   const Delta delta = write(a_, "5");
   b_.apply(delta);
   b_.apply(delta);
@@ -163,7 +170,33 @@ TEST_F(Requests, ADeltaTellsOfThem) {
   EXPECT_EQ(b_->requests().size(), 1U) << "once";
 }
 
-TEST_F(Requests, PagesTellOfThemAlsoSecondHand) {
+TEST_P(Requests, ACopyTellsOfThemAndIsOfferedOnlyInFormat3) {
+  const Delta delta = write(a_, "first", kId, kName);
+  Group group;
+  add_write(group, delta);
+  ByteReader writes(group.writes);
+  bool is_copied = false;
+  b_.change(
+      [&](Transaction& tx) { is_copied = b_->copy(tx, group, next_write(writes))->has_value(); });
+  ASSERT_EQ(is_copied, GetParam() == 3);
+  if (!is_copied) return;
+  c_.repair_from(b_);
+  for (ReplicaOnDisk* at : {&b_, &c_})
+    EXPECT_EQ(known(*at), (storage::RequestRecord{kId, delta.version.dot, delta.version.hlc}));
+}
+
+TEST_P(Requests, WhatWasAddedBeforeAnUpgradeIsTakenBackOnceAfterIt) {
+  const Delta first = write(a_, "5");
+  write(b_, "5");
+  for (int i = 0; i < 2; ++i) {
+    b_.reopen(3);
+    b_.apply(first);
+  }
+  EXPECT_EQ(sum(b_), 5);
+  EXPECT_EQ(b_->requests().size(), 2U);
+}
+
+TEST_P(Requests, PagesTellOfThemAlsoSecondHand) {
   const Delta delta = write(a_, "5");
   write(a_, "1", RequestId{8, 80});
   write(a_, "1", {});
@@ -175,7 +208,7 @@ TEST_F(Requests, PagesTellOfThemAlsoSecondHand) {
   EXPECT_EQ(c_->requests().size(), 2U);
 }
 
-TEST_F(Requests, APageThatIsCutTellsOfThoseThatItsVersionsBringAlong) {
+TEST_P(Requests, APageThatIsCutTellsOfThoseThatItsVersionsBringAlong) {
   write(a_, "1", {});
   const Delta by_b = write(b_, "5");
   a_.apply(by_b);
@@ -190,7 +223,7 @@ TEST_F(Requests, APageThatIsCutTellsOfThoseThatItsVersionsBringAlong) {
   EXPECT_TRUE(known(c_).has_value());
 }
 
-TEST_F(Requests, ADotThatCameWithoutItsRequestLearnsItLater) {
+TEST_P(Requests, ADotThatCameWithoutItsRequestLearnsItLater) {
   Delta delta = write(a_, "5");
   delta.request.reset();
   b_.apply(delta);
@@ -201,7 +234,7 @@ TEST_F(Requests, ADotThatCameWithoutItsRequestLearnsItLater) {
   EXPECT_EQ(sum(b_), 5);
 }
 
-TEST_F(Requests, WhatTwoSidesAddedIsCountedOnce) {
+TEST_P(Requests, WhatTwoSidesAddedIsCountedOnce) {
   write(a_, "100", {});
   write(b_, "1000", {});
   const Delta first = write(a_, "5");
@@ -224,7 +257,7 @@ TEST_F(Requests, WhatTwoSidesAddedIsCountedOnce) {
 }
 
 // Whoever has a correction also has the write that counts: it comes with a page only, whose item holds both.
-TEST_F(Requests, ACorrectionBringsAlongWhatCounts) {
+TEST_P(Requests, ACorrectionBringsAlongWhatCounts) {
   write(b_, "5");
   b_.apply(write(a_, "5"));
   c_.repair_from(b_);
@@ -232,7 +265,7 @@ TEST_F(Requests, ACorrectionBringsAlongWhatCounts) {
   EXPECT_TRUE(c_->clock().covers(a_->clock()));
 }
 
-TEST_F(Requests, WhatWasAddedTwiceIsTakenBackOnceHoweverOftenItIsHeardOf) {
+TEST_P(Requests, WhatWasAddedTwiceIsTakenBackOnceHoweverOftenItIsHeardOf) {
   const Delta first = write(a_, "5");
   write(b_, "5");
   for (int i = 0; i < 3; ++i) b_.apply(first);
@@ -242,7 +275,7 @@ TEST_F(Requests, WhatWasAddedTwiceIsTakenBackOnceHoweverOftenItIsHeardOf) {
   EXPECT_EQ(sum(b_), 5);
 }
 
-TEST_F(Requests, WhatIsTakenAwayTwiceIsGivenBack) {
+TEST_P(Requests, WhatIsTakenAwayTwiceIsGivenBack) {
   write(b_, "100", {});
   const Delta first = write(a_, "-5");
   write(b_, "-5");
@@ -251,10 +284,11 @@ TEST_F(Requests, WhatIsTakenAwayTwiceIsGivenBack) {
 }
 
 // Three attempts at three replicas, whose deltas arrive in any order, any of them not at all.
-TEST_F(Requests, ThreeAttemptsCountOnceInEveryOrder) {
+TEST_P(Requests, ThreeAttemptsCountOnceInEveryOrder) {
   for (unsigned order = 0; order < 6 * 64; ++order) {
     ReplicaOnDisk a(0), b(1), c(2);
     const std::array<ReplicaOnDisk*, 3> all{&a, &b, &c};
+    for (ReplicaOnDisk* at : all) at->reopen(GetParam());
     const std::array<Delta, 3> made{write(a, "5"), write(b, "5"), write(c, "5")};
     std::array<unsigned, 3> from{0, 1, 2};
     for (unsigned i = 0; i < order / 64; ++i) std::next_permutation(from.begin(), from.end());
@@ -267,7 +301,7 @@ TEST_F(Requests, ThreeAttemptsCountOnceInEveryOrder) {
   }
 }
 
-TEST_F(Requests, WhatADeleteHasTakenOfOneAttemptGoesFromTheOther) {
+TEST_P(Requests, WhatADeleteHasTakenOfOneAttemptGoesFromTheOther) {
   const Delta first = write(a_, "5");
   write(b_, "5");
   write(b_, std::nullopt, {});
@@ -275,7 +309,7 @@ TEST_F(Requests, WhatADeleteHasTakenOfOneAttemptGoesFromTheOther) {
   EXPECT_EQ(sum(b_), 0) << "5 of the first, which the delete had not seen, and 5 less";
 }
 
-TEST_F(Requests, ASumThatCannotBeTakenFromStaysAsItIs) {
+TEST_P(Requests, ASumThatCannotBeTakenFromStaysAsItIs) {
   const Delta first = write(a_, "10");
   write(b_, absl::StrCat(INT64_MIN), {});
   write(b_, "10");
@@ -284,7 +318,7 @@ TEST_F(Requests, ASumThatCannotBeTakenFromStaysAsItIs) {
   EXPECT_FALSE(b_->take_corrected()) << "it would be below what 64 bits hold";
 }
 
-TEST_F(Requests, AnIdThatWasUsedForTwoThingsIsNoDuplicate) {
+TEST_P(Requests, AnIdThatWasUsedForTwoThingsIsNoDuplicate) {
   const Delta first = write(a_, "5");
   write(b_, "6", RequestId{kId.name, 71});
   b_.apply(first);
@@ -294,7 +328,7 @@ TEST_F(Requests, AnIdThatWasUsedForTwoThingsIsNoDuplicate) {
   EXPECT_EQ(known(b_, {kId.name, 72})->id.digest, 70U) << "a third finds that it is taken";
 }
 
-TEST_F(Requests, WhatIsPutTwiceNeedsNoCorrection) {
+TEST_P(Requests, WhatIsPutTwiceNeedsNoCorrection) {
   const std::string key = storage::storage_key(storage::default_bucket(), "k");
   const Delta first = write(a_, "5", kId, key);
   const Delta second = write(b_, "5", kId, key);
@@ -303,11 +337,13 @@ TEST_F(Requests, WhatIsPutTwiceNeedsNoCorrection) {
   EXPECT_EQ(b_.object("k").versions, std::vector{second.version});
 }
 
-TEST_F(Requests, DamageChangesNothing) {
+TEST_P(Requests, DamageChangesNothing) {
   const Delta first = write(a_, "5");
   const Dot own = write(b_, "5").version.dot;
   storage::WriteBatch rubbish;
-  rubbish.put(storage::Family::kMeta, storage::request_key(Partition{0}, kId.name, own), "rubbish");
+  const std::string table = GetParam() == 2 ? storage::requests_prefix(Partition{0})
+                                            : storage::generation_prefix(Partition{0}, 1);
+  rubbish.put(storage::Family::kMeta, storage::request_key(table, kId.name, own), "rubbish");
   ASSERT_TRUE(b_.engine().commit(rubbish).ok());
   const Clock before = b_->clock();
   b_.change([&](Transaction& tx) {
@@ -329,7 +365,10 @@ class Forgetting : public Requests {
   }
 };
 
-TEST_F(Forgetting, ComesAfterTheWindow) {
+// requests/request_index_test.cc tests the expiry of format 3.
+INSTANTIATE_TEST_SUITE_P(Formats, Forgetting, testing::Values(2U));
+
+TEST_P(Forgetting, ComesAfterTheWindow) {
   drop(a_, 1000 + kLimits.window_ms - 1);
   EXPECT_TRUE(known(a_).has_value());
   drop(a_, 1000 + kLimits.window_ms);
@@ -338,7 +377,7 @@ TEST_F(Forgetting, ComesAfterTheWindow) {
   EXPECT_EQ(a_.stored_state().requests, 0U);
 }
 
-TEST_F(Forgetting, LeavesNothingOnTheDisk) {
+TEST_P(Forgetting, LeavesNothingOnTheDisk) {
   drop(a_, 1'000'000);
   for (const std::string& prefix : {std::string("q"), std::string("a")})
     EXPECT_TRUE(a_.engine()
@@ -351,7 +390,7 @@ TEST_F(Forgetting, LeavesNothingOnTheDisk) {
 }
 
 // Or the two sides of a partition that outlasts the window would not know of each other's write.
-TEST_F(Forgetting, WaitsForWhoeverMayLackTheWrite) {
+TEST_P(Forgetting, WaitsForWhoeverMayLackTheWrite) {
   write(a_, "5", RequestId{8, 80});
   drop(a_, 1'000'000);
   EXPECT_TRUE(known(a_, {8, 80}).has_value());
@@ -363,13 +402,13 @@ TEST_F(Forgetting, WaitsForWhoeverMayLackTheWrite) {
   EXPECT_FALSE(known(a_, {8, 80}).has_value());
 }
 
-TEST_F(Forgetting, DoesNotWaitWhenThereIsLittleRoom) {
+TEST_P(Forgetting, DoesNotWaitWhenThereIsLittleRoom) {
   for (std::uint64_t i = 0; i < kLimits.most; ++i) write(a_, "5", RequestId{100 + i, 1});
   drop(a_, 1'000'000);
   EXPECT_EQ(a_->requests().size(), kLimits.most / 2);
 }
 
-TEST_F(Forgetting, OfAClockThatWasFarAheadDoesNotTakeLonger) {
+TEST_P(Forgetting, OfAClockThatWasFarAheadDoesNotTakeLonger) {
   Delta delta = write(a_, "5", RequestId{8, 80});
   delta.version.hlc = Hlc{delta.version.hlc.bits + (1ULL << 58)};
   b_.apply(delta);

@@ -19,18 +19,25 @@ struct Lineage {
   std::vector<Hlc> proposals{};
   Hlc proposals_after{};
 
-  // The latest writes that their clients may send again, by fence. Some up to `requests_after` had to make room.
+  // The latest writes that their clients may send again, ordered by fence. Before format 3, some up to
+  // `requests_after` were forgotten to make room.
   struct Request {
     RequestId id;
     Hlc fence;
     std::int64_t sum = 0;    // of an addition
-    bool is_pinned = false;  // an earlier attempt may still come, so it makes no room for others
+    bool is_pinned = false;  // an earlier attempt may still come, so it must not be forgotten early
     bool operator==(const Request&) const = default;
   };
   std::vector<Request> requests{};
   Hlc requests_after{};
 
   std::int64_t keep_ms = 0;  // a marker stays so long, for the sake of all this
+
+  // From format 3 on, requests move into the replicas' archives (docs/design/strict-keys.md#retries).
+  // Those up to this fence are archived: by this version if it lists them, or else by an earlier one.
+  Hlc archived_to{};
+  Hlc inherited_to{};  // Those after this fence were archived by this version's coordinator.
+  Hlc retried_to{};    // The fence of the last archived request that was pinned.
   bool operator==(const Lineage&) const = default;
 };
 

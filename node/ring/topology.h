@@ -21,6 +21,8 @@ constexpr std::uint32_t kRegionsFormat = 2;  // the first that has regions
 constexpr std::uint32_t kOrderFormat = 3;
 // The first format in which TTLs, fractions, scores and pushes merge as docs/redis/merging.md describes.
 constexpr std::uint32_t kMergeFormat = 3;
+// The first format that stores request ids in generations, including those of strict keys.
+constexpr std::uint32_t kRequestsFormat = 3;
 
 // Versions of generation g lie above g times this. So what a lost region has decided meanwhile
 // never looks later than the recovery that gave it up.

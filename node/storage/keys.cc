@@ -189,19 +189,33 @@ Due due_of_key(std::string_view due_key) {
   return {read_time(due_key.substr(kTimeAt)), due_key.substr(kTimeAt + kNumberBytes)};
 }
 
-std::string requests_prefix(Partition partition) { return "q" + partition_prefix(partition); }
+std::string generations_key(Partition partition) { return "i" + partition_prefix(partition); }
 
-std::string request_prefix(Partition partition, std::uint64_t name) {
-  std::string out = requests_prefix(partition);
+std::string generation_prefix(Partition partition, std::uint64_t number) {
+  std::string out = generations_key(partition);
+  append_number(out, number);
+  return out;
+}
+
+std::string request_prefix(std::string_view table, std::uint64_t name) {
+  std::string out;
+  out.reserve(table.size() + kRequestPositionBytes);
+  out.append(table);
   append_number(out, name);
   return out;
 }
 
-std::string request_key(Partition partition, std::uint64_t name, Dot dot) {
-  std::string out = request_prefix(partition, name);
+std::string request_key(std::string_view table, std::uint64_t name, Dot dot) {
+  std::string out = request_prefix(table, name);
   append_dot(out, dot);
   return out;
 }
+
+std::pair<std::uint64_t, Dot> split_request_position(std::string_view position) {
+  return {read_number(position), read_dot(position.substr(kNumberBytes))};
+}
+
+std::string requests_prefix(Partition partition) { return "q" + partition_prefix(partition); }
 
 std::string request_age_prefix(Partition partition) { return "a" + partition_prefix(partition); }
 

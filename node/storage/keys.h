@@ -8,7 +8,9 @@
 //            'e', partition (2), time (8), storage key   -> nothing: expired data that node/keyspace is to delete
 //            'o', partition (2), collection prefix       -> nothing: a collection in which node/keyspace looks for orphans
 //            'p', partition (2), bucket                  -> the version of the pin under which this replica has been its primary
-//            'q', partition (2), name (8), actor (8), counter (8) -> RequestRecord: a write with a request id
+//            'i', partition (2)                          -> the list of generations (node/replica/requests/generations.h)
+//            'i', partition (2), generation (8), name (8), actor (8), counter (8) -> a write with a request id
+//            'q', partition (2), name (8), actor (8), counter (8) -> RequestRecord: the same before format 3
 //            'a', partition (2), time (8), name (8), actor (8), counter (8) -> nothing: how old the one before is
 //            'j', partition (2), time (8), actor (8), counter (8) -> ConflictRecord: a version that lost, noted at that time
 //            's', partition (2), transfer (8), page (8)  -> PeerMessage: a page of a peer's snapshot that awaits installation
@@ -26,6 +28,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "node/base/time.h"
 #include "node/base/types.h"
@@ -95,13 +98,17 @@ struct Due {
 bool is_due_key(std::string_view meta_key);
 Due due_of_key(std::string_view due_key);  // precondition: made by due_key or expiry_key
 
-// Writes with a request id. Those of one name lie beside each other, by dot; there is more than one where a request was made
-// twice.
-std::string requests_prefix(Partition partition);
-std::string request_prefix(Partition partition, std::uint64_t name);
-std::string request_key(Partition partition, std::uint64_t name, Dot dot);
+// Writes with a request id. A record's key is the prefix of its table, followed by its *position*: its name and its dot.
+// A name has several records if the request was made twice.
+constexpr std::size_t kRequestPositionBytes = 24;
+std::string generations_key(Partition partition);  // It is also the prefix of all generations.
+std::string generation_prefix(Partition partition, std::uint64_t number);
+std::string request_prefix(std::string_view table, std::uint64_t name);
+std::string request_key(std::string_view table, std::uint64_t name, Dot dot);
+std::pair<std::uint64_t, Dot> split_request_position(std::string_view position);
 
-// The same by their time, the oldest first. `prefix` is where the partition's entries start.
+// Before format 3, a partition has one table of requests, and an index of it by time, the oldest first.
+std::string requests_prefix(Partition partition);
 struct RequestAge {
   WallMs at;
   std::uint64_t name = 0;

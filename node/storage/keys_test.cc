@@ -125,13 +125,15 @@ RC_GTEST_PROP(Keys, ALogEntryMayNameItsRequest,
 RC_GTEST_PROP(Keys, RequestsOfOneNameLieTogetherByDot,
               (std::uint16_t p, std::uint64_t name, std::uint64_t other, std::uint64_t actor,
                std::uint64_t next, std::uint64_t counter)) {
-  const std::string prefix = request_prefix(Partition{p}, name);
-  const std::string key = request_key(Partition{p}, name, {Actor{actor}, counter});
+  const std::string prefix = request_prefix(requests_prefix(Partition{p}), name);
+  const std::string key = request_key(requests_prefix(Partition{p}), name, {Actor{actor}, counter});
   RC_ASSERT(key.starts_with(prefix));
-  RC_ASSERT(request_key(Partition{p}, other, {Actor{actor}, 1}).starts_with(prefix) ==
-            (name == other));
+  RC_ASSERT(
+      request_key(requests_prefix(Partition{p}), other, {Actor{actor}, 1}).starts_with(prefix) ==
+      (name == other));
   const Dot dot{Actor{next}, counter};
-  RC_ASSERT((key < request_key(Partition{p}, name, dot)) == (Dot{Actor{actor}, counter} < dot));
+  RC_ASSERT((key < request_key(requests_prefix(Partition{p}), name, dot)) ==
+            (Dot{Actor{actor}, counter} < dot));
 }
 
 RC_GTEST_PROP(Keys, AnAgeNamesItsRequestAndTheOlderComesFirst,

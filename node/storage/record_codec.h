@@ -69,6 +69,11 @@ struct RequestRecord {
   Hlc hlc{};
   // What it added to a counter and its actor has not taken back. Of no interest to other replicas.
   std::int64_t amount = 0;
+  // Set if the key is strict. Then `hlc` is the write's fence, and `dot` names the version that
+  // archived the request (node/replica/requests/strict_archive.h).
+  bool is_strict = false;
+  std::int64_t sum = 0;        // The result of an addition to a strict key.
+  std::uint64_t previous = 0;  // The name of the preceding record of that version, or 0.
   bool operator==(const RequestRecord&) const = default;
 };
 

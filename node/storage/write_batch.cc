@@ -64,7 +64,8 @@ WriteBatch::WriteBatch() = default;
 WriteBatch::WriteBatch(WriteBatch&& other) noexcept = default;
 WriteBatch::~WriteBatch() = default;
 
-WriteBatch::WriteBatch(const WriteBatch& other) : ranges_(other.ranges_), format_(other.format_) {
+WriteBatch::WriteBatch(const WriteBatch& other)
+    : ranges_(other.ranges_), erases_live_range_(other.erases_live_range_), format_(other.format_) {
   for (const auto& [key, theirs] : other.changes()) {
     change(key.first, key.second).announced = theirs.announced;
     if (theirs.value.has_value()) put(key.first, key.second, *theirs.value);
@@ -74,6 +75,7 @@ WriteBatch::WriteBatch(const WriteBatch& other) : ranges_(other.ranges_), format
 WriteBatch& WriteBatch::operator=(WriteBatch other) noexcept {
   memory_.swap(other.memory_);
   ranges_.swap(other.ranges_);
+  erases_live_range_ = other.erases_live_range_;
   format_ = other.format_;
   return *this;
 }
@@ -106,6 +108,11 @@ void WriteBatch::erase(Family family, std::string_view key) {
 }
 
 void WriteBatch::erase_range(Family family, std::string from, std::string to) {
+  erase_obsolete_range(family, std::move(from), std::move(to));
+  erases_live_range_ = true;
+}
+
+void WriteBatch::erase_obsolete_range(Family family, std::string from, std::string to) {
   if (memory_ != nullptr) {
     Changes& changes = memory_->changes;
     changes.erase(changes.lower_bound(Key{family, from}), changes.lower_bound(Key{family, to}));
@@ -129,6 +136,7 @@ void WriteBatch::announce(std::string_view object_key, const Clock& dots) {
 
 void WriteBatch::clear() {
   ranges_.clear();
+  erases_live_range_ = false;
   format_ = 1;
   if (memory_ == nullptr) return;
   memory_->changes.clear();

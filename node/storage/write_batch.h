@@ -52,6 +52,9 @@ class WriteBatch {
   void erase(Family family, std::string_view key);
   // Everything in [from, to) goes, without being read: also what is damaged. No View sees it.
   void erase_range(Family family, std::string from, std::string to);
+  // Erases a range that nobody will read or write again. Views stay usable, but may still show its
+  // keys. It is cheaper than erase_range(), because the engine frees the space later.
+  void erase_obsolete_range(Family family, std::string from, std::string to);
   // What the change of an object means to those who watch it: the dots that it reflects from now
   // on, perhaps none. Kept with the batch for Engine::changes() and nowhere else.
   // Precondition: the batch changes the object.
@@ -64,7 +67,9 @@ class WriteBatch {
 
   bool empty() const { return changes().empty() && ranges_.empty(); }
   const Changes& changes() const;
-  const std::vector<Range>& ranges() const { return ranges_; }
+  const std::vector<Range>& ranges() const { return ranges_; }  // Of both kinds.
+  // True after erase_range(). No View may read through the batch then.
+  bool erases_live_range() const { return erases_live_range_ && !ranges_.empty(); }
 
  private:
   struct Memory;
@@ -73,6 +78,7 @@ class WriteBatch {
 
   std::unique_ptr<Memory> memory_;  // null until the first change
   std::vector<Range> ranges_;
+  bool erases_live_range_ = false;
   std::uint32_t format_ = 1;
 };
 

@@ -8,6 +8,7 @@
 #include "node/base/limits.h"
 #include "node/base/number.h"
 #include "node/base/simulation.h"
+#include "node/replica/requests/strict_archive.h"
 
 namespace kv::strict {
 namespace {
@@ -29,6 +30,14 @@ std::optional<Hlc> follow_up_of(const Version& version, std::size_t changes) {
   return ballot;
 }
 
+Hlc archived_by_others(const Version& version, bool is_first_attempt) {
+  if (KV_PLANTED(kStrictArchiveTrusted)) return {};
+  if (!version.lineage) return {};
+  const Lineage& lineage = *version.lineage;
+  return is_first_attempt ? std::min(lineage.inherited_to, lineage.retried_to)
+                          : lineage.inherited_to;
+}
+
 Draft::Draft(std::optional<Version> newest, const Setting& setting) : setting_(setting) {
   if (newest.has_value() && newest->lineage) lineage_ = *newest->lineage;
   fences_after_ = fences_after(setting.ballot, lineage_);
@@ -38,6 +47,7 @@ Draft::Draft(std::optional<Version> newest, const Setting& setting) : setting_(s
   }
   std::erase_if(lineage_.requests,
                 [&](const Lineage::Request& each) { return is_old(each.fence); });
+  if (setting.archive.has_value()) advance_archive(*setting.archive, newest->dot.actor);
   if (!is_expired(*newest, setting.now.earliest)) {
     value_ = std::move(newest->value);
     expires_ = newest->expires;
@@ -46,6 +56,22 @@ Draft::Draft(std::optional<Version> newest, const Setting& setting) : setting_(s
   if (KV_PLANTED(kStrictExpiry)) return;
   KV_MARK(kStrictExpired);
   change(std::nullopt, {});
+}
+
+// Once a version is decided, a majority stores the ids that it archived, so its successor can omit
+// them. Its other ids belong to writes that can no longer be lost, so its successor can archive those.
+void Draft::advance_archive(const Archive& archive, Actor previous_coordinator) {
+  if (previous_coordinator != archive.coordinator) lineage_.inherited_to = lineage_.archived_to;
+  bool is_decided = archive.is_newest_decided;
+  if (KV_PLANTED(kStrictArchivesUndecided)) is_decided = true;
+  if (!is_decided) return;
+  auto& all = lineage_.requests;
+  std::erase_if(all,
+                [&](const Lineage::Request& each) { return each.fence <= lineage_.archived_to; });
+  if (all.empty() || all.size() < archive.batch || archive.is_full) return;
+  lineage_.archived_to = all.back().fence;
+  for (const Lineage::Request& each : all)
+    if (each.is_pinned) lineage_.retried_to = each.fence;
 }
 
 Draft::Fate Draft::fate_of(Hlc ballot) const {
@@ -77,35 +103,62 @@ bool Draft::is_current(const KeyWrite& write) const {
   return write.token.has_value() && write.token->hlc == (value_.has_value() ? fence() : Hlc{});
 }
 
-// None: the request has not been made.
+std::optional<Lineage::Request> Draft::find_request(std::uint64_t name) const {
+  for (const Lineage::Request& known : lineage_.requests)
+    if (known.id.name == name) return known;
+  if (!setting_.archive.has_value()) return std::nullopt;
+  for (const storage::RequestRecord& known : setting_.archive->found) {
+    if (known.id.name != name || is_old(known.hlc)) continue;
+    KV_MARK(kStrictFoundArchived);
+    return Lineage::Request{known.id, known.hlc, known.sum};
+  }
+  return std::nullopt;
+}
+
+// Returns nullopt if the request has certainly not been made.
 std::optional<StrictResult> Draft::answer_repeated(const KeyWrite& write, bool may_be_made) const {
   if (KV_PLANTED(kStrictRequestForgotten)) return std::nullopt;
-  for (const Lineage::Request& known : lineage_.requests) {
-    if (known.id.name != write.request->name) continue;
-    if (known.id != *write.request)
+  if (const auto known = find_request(write.request->name); known.has_value()) {
+    if (known->id != *write.request)
       return refused(absl::StatusCode::kInvalidArgument,
                      "this request id was used for another write of the key");
     KV_MARK(kStrictRepeated);
     StrictResult result = applied();
-    result.write.hlc = known.fence;
-    if (write.adds) result.write.sum = known.sum;
+    result.write.hlc = known->fence;
+    if (write.adds) result.write.sum = known->sum;
     return result;
   }
-  const bool knows_all =
-      lineage_.requests.size() < kKeptRequests && is_old(lineage_.requests_after);
-  if (!may_be_made || knows_all) return std::nullopt;
-  return unknown(absl::StrCat(
-      "a strict key remembers only its last ", kKeptRequests,
-      " request ids, and this one has had more lately: nobody can tell whether an earlier attempt "
-      "was applied. This one was not. Read the key; send new writes as a first attempt "
-      "(--first-attempt), or without "
-      "an id"));
+  const bool has_room = setting_.archive.has_value() || lineage_.requests.size() < kKeptRequests;
+  if (!may_be_made || (has_room && is_old(lineage_.requests_after))) return std::nullopt;
+  StrictResult result = unknown(absl::StrCat(
+      "this request id may have been forgotten, so it is unknown whether an earlier attempt was "
+      "applied. This attempt was not. Before disk format 3 (`kv cluster upgrade`), a strict key "
+      "remembers only its last ",
+      kKeptRequests,
+      " request ids, and this key has had more recently. Do not retry: read the key, and send new "
+      "writes as a first attempt (--first-attempt) or without an id"));
+  result.write.code = absl::StatusCode::kFailedPrecondition;
+  return result;
+}
+
+// Returns the answer to a new request if the version cannot take another id.
+std::optional<StrictResult> Draft::refuse_without_room() const {
+  const auto& all = lineage_.requests;
+  if (!setting_.archive.has_value() || all.size() < kMaxLineageRequests ||
+      all[all.size() - kMaxLineageRequests].fence <= lineage_.archived_to)
+    return std::nullopt;
+  if (setting_.archive->is_full)
+    return refused(absl::StatusCode::kResourceExhausted,
+                   "the key's partition has reached its limit of request ids; try again later, or "
+                   "without an id");
+  return refused(absl::StatusCode::kUnavailable,
+                 "too many writes of the key with a request id await a majority; try again");
 }
 
 void Draft::remember(Lineage::Request request) {
   auto& all = lineage_.requests;
   all.push_back(request);
-  if (all.size() <= kKeptRequests) return;
+  if (setting_.archive.has_value() || all.size() <= kKeptRequests) return;
   const auto oldest =
       std::find_if(all.begin(), all.end() - 1, [](const auto& each) { return !each.is_pinned; });
   lineage_.requests_after = oldest->fence;
@@ -148,6 +201,8 @@ StrictResult Draft::write(const KeyWrite& write, bool is_first_attempt) {
   if (write.condition == Condition::kCurrent && !is_current(write))
     return refused(absl::StatusCode::kAborted,
                    "the key has changed since the token was read; read it again");
+  if (write.request.has_value())
+    if (auto answer = refuse_without_room(); answer.has_value()) return *std::move(answer);
   StrictResult result = write.adds ? add(write) : applied();
   if (result.write.outcome != Outcome::kApplied) return result;
   if (!write.adds) change(write.value, expiry_of(write));

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "node/strict/majority_time.h"
@@ -21,7 +22,7 @@ constexpr std::size_t kMostInProposal =
     kBallotStep - 1;  // operations; an expiry may come before them
 
 constexpr std::size_t kKeptProposals = 8;
-constexpr std::size_t kKeptRequests = 16;
+constexpr std::size_t kKeptRequests = 16;  // Before format 3, a key forgets all but this many.
 
 constexpr Hlc ballot_after(Hlc time) { return Hlc{(time.bits | (kBallotStep - 1)) + 1}; }
 constexpr Hlc prepared_for(Hlc ballot) { return Hlc{ballot.bits & ~(kBallotStep - 1)}; }
@@ -34,13 +35,32 @@ constexpr std::int64_t most_lag_ms(std::int64_t window_ms) {
 // The ballot of the version's follow-up, if one is left, and fences for so many changes.
 std::optional<Hlc> follow_up_of(const Version& version, std::size_t changes);
 
+// True if a request with this fence need not be remembered any more. That includes the fence 0.
+inline bool is_beyond_window(Hlc fence, const MajorityTime& now, std::int64_t window_ms) {
+  return fence == Hlc{} || fence.wall_ms() + window_ms + most_lag_ms(window_ms) < now.earliest.ms;
+}
+
+// Returns the fence up to which a request may be missing from the archive of the version's own
+// coordinator. A first attempt can only have been made by a retry that overtook it.
+Hlc archived_by_others(const Version& version, bool is_first_attempt);
+
 class Draft {
  public:
+  // What the coordinator knows of the archived request ids (node/replica/requests/strict_archive.h).
+  struct Archive {
+    // All archived records of the requests that will be executed. They must outlive those calls.
+    std::span<const storage::RequestRecord> found;
+    std::size_t batch;       // See RequestLimits::archive_batch.
+    bool is_full;            // The partition has reached its limit of request records.
+    bool is_newest_decided;  // A majority has voted for the version that the draft builds on.
+    Actor coordinator;
+  };
   struct Setting {
     Hlc ballot;
     Hlc floor;  // of the replica: up to then the key may have had a marker, which is gone
     MajorityTime now;
-    std::int64_t window_ms = 0;  // for how long request ids are known
+    std::int64_t window_ms = 0;        // for how long request ids are known
+    std::optional<Archive> archive{};  // Absent before format 3.
   };
   // If the value has expired, that is the first change.
   Draft(std::optional<Version> newest, const Setting& setting);
@@ -64,14 +84,14 @@ class Draft {
 
  private:
   bool is_current(const KeyWrite& write) const;
+  void advance_archive(const Archive& archive, Actor previous_coordinator);
+  std::optional<Lineage::Request> find_request(std::uint64_t name) const;
+  std::optional<StrictResult> refuse_without_room() const;
   std::optional<StrictResult> answer_repeated(const KeyWrite& write, bool may_be_made) const;
   StrictResult add(const KeyWrite& write);
   WallMs expiry_of(const KeyWrite& write) const;
   void remember(Lineage::Request request);
-  bool is_old(Hlc time) const {
-    return time.wall_ms() + setting_.window_ms + most_lag_ms(setting_.window_ms) <
-           setting_.now.earliest.ms;
-  }
+  bool is_old(Hlc time) const { return is_beyond_window(time, setting_.now, setting_.window_ms); }
 
   const Setting setting_;
   std::optional<std::string> value_;

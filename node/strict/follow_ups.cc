@@ -24,6 +24,15 @@ bool FollowUps::may_follow(const Replica& replica, const Object& held) const {
   return version.dot.actor == replica.actor() && held.voted == version.hlc;
 }
 
+void FollowUps::note_undecided(Partition partition, Hlc ballot) {
+  if (ballot != Hlc{}) undecided_[partition] = std::max(undecided_[partition], ballot);
+}
+
+bool FollowUps::is_decided(Partition partition, Hlc ballot) const {
+  const auto undecided = undecided_.find(partition);
+  return undecided == undecided_.end() || ballot > undecided->second;
+}
+
 void FollowUps::note_peer(NodeIndex peer, bool knows_follow_ups) {
   if (knows_follow_ups)
     knowing_.insert(peer);

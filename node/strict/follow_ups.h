@@ -26,6 +26,12 @@ class FollowUps {
   // The replica's version is the last proposal under a ballot of this node, which has not ended.
   bool may_follow(const Replica& replica, const Object& held) const;
 
+  // Records that this node has stopped waiting for the votes on its proposal with this ballot.
+  void note_undecided(Partition partition, Hlc ballot);
+  // For a version that may_follow() accepts and that no round is still deciding: returns whether a
+  // majority is known to have voted for it.
+  bool is_decided(Partition partition, Hlc ballot) const;
+
   // A request id is forgotten by the age of its fence. A coordinator that does not know how those
   // of follow-ups lag would forget it too soon.
   void note_peer(NodeIndex peer, bool knows_follow_ups);
@@ -33,7 +39,8 @@ class FollowUps {
 
  private:
   const PeerStates& peer_states_;
-  std::map<Partition, Hlc> since_;  // a node's ballots in a partition only grow
+  std::map<Partition, Hlc> since_;      // a node's ballots in a partition only grow
+  std::map<Partition, Hlc> undecided_;  // The greatest such ballot.
   std::set<NodeIndex> knowing_;
 };
 

@@ -4,6 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/replica/requests/strict_archive.h"
+#include "node/ring/topology.h"
 #include "node/strict/fence_floor.h"
 
 namespace kv::strict {
@@ -160,6 +162,7 @@ void Rounds::wake(Step& step, Key& key) {
   if (key.round.stage == Stage::kLooking && send_ask(step, key, true)) return;
   if (key.round.stage != Stage::kPaused) return fail(step, key);
   if (!key.waiting.empty()) return begin(step, key);
+  follow_ups_.note_undecided(key.partition, key.undecided);
   wakes_.erase(key.wake);
   keys_.erase({key.partition, *key.name});
 }
@@ -179,9 +182,13 @@ void Rounds::begin(Step& step, Key& key) {
   round.newest = version_in(*held);
   if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
   round.until = next_place_;
+  if (const absl::Status status = look_up_requests(step, key, replica); !status.ok())
+    return give_up(key,
+                   absl::StrCat("the replica could not read its request ids: ", status.message()));
   const std::optional<Hlc> unprepared = follow_up(key, replica, *held, step.now);
   if (unprepared.has_value()) {
     round.ballot = *unprepared;
+    round.is_newest_decided = follow_ups_.is_decided(key.partition, time_of(round.newest));
     if (Draft next = draft(step, key); next.changes() > 0) {
       KV_MARK(kStrictFollowedUp);
       return put_to_vote(step, key, std::move(next), *held);
@@ -207,24 +214,47 @@ void Rounds::begin(Step& step, Key& key) {
   send_ask(step, key, !looks);
 }
 
+// Searches the local archive, and limits the round to the operations whose ids it has looked up.
+absl::Status Rounds::look_up_requests(Step& step, Key& key, const Replica& replica) {
+  if (replica.voted_format() < kRequestsFormat) return absl::OkStatus();
+  key.request_names.clear();
+  std::size_t count = 0;
+  for (const auto& [place, waiting] : key.waiting) {
+    if (++count > kMostInProposal) {
+      key.round.until = place;
+      break;
+    }
+    if (const auto& id = waiting.task.operation.write.request; id.has_value())
+      key.request_names.push_back(id->name);
+  }
+  auto found = find_archived(replica.requests(), step.tx.view, key.request_names);
+  if (!found.ok()) return replica.record_if_corrupt(found.status());
+  key.archived = *std::move(found);
+  return absl::OkStatus();
+}
+
 // The ballot under which the waiting operations can be proposed at once.
 std::optional<Hlc> Rounds::follow_up(const Key& key, const Replica& replica, const Object& held,
                                      Now now) {
   if (key.must_ask || key.waiting.size() > kMostInProposal ||
       !follow_ups_.may_follow(replica, held) || raises_floor(*key.name) || voter_.is_full(now.mono))
     return std::nullopt;
+  const MajorityTime time = time_for(key, now);
   bool only_gets = true;
   for (const auto& [place, waiting] : key.waiting) {
     const StrictOperation& operation = waiting.task.operation;
     only_gets &= operation.kind == StrictOperation::Kind::kGet;
-    if (operation.write.request.has_value() && !follow_ups_.are_known_to_all(key.partition))
+    if (!operation.write.request.has_value()) continue;
+    if (replica.voted_format() < kRequestsFormat && !follow_ups_.are_known_to_all(key.partition))
       return std::nullopt;
+    const Hlc elsewhere = archived_by_others(held.versions.front(), operation.is_first_attempt);
+    if (!is_beyond_window(elsewhere, time, request_limits_.window_ms)) return std::nullopt;
   }
   if (only_gets) return std::nullopt;
   // An expiry may come before the operations.
   const std::optional<Hlc> ballot = follow_up_of(held.versions.front(), key.waiting.size() + 1);
   if (!ballot.has_value() || voter_.is_barred(replica, *key.name, *ballot) ||
-      ballot->wall_ms() + most_lag_ms(window_ms_) <= time_for(key, now).latest.ms)
+      ballot->wall_ms() + most_lag_ms(request_limits_.window_ms) <= time.latest.ms)
     return std::nullopt;
   return ballot;
 }
@@ -294,10 +324,10 @@ bool Rounds::send_ask(Step& step, Key& key, bool all) {
   Envelope::Recipients to = ask_more(key, all);
   if (to.empty()) return false;
   const bool looks = round.stage == Stage::kLooking;
-  step.effects.send(
-      std::move(to), key.partition,
-      StrictPrepare{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)},
-      false);
+  step.effects.send(std::move(to), key.partition,
+                    StrictPrepare{round.number, *key.name, looks ? Hlc{} : round.ballot,
+                                  time_of(round.newest), key.request_names},
+                    false);
   const bool has_spare = round.asked.count() < peer_states_.count_reachable(key.partition);
   if (looks) wake_at(key, after_ms(step.now.mono, has_spare ? kShortPatienceMs : kPatienceMs));
   return true;
@@ -317,6 +347,8 @@ void Rounds::on_answer(Step& step, NodeIndex from, StrictAnswer answer) {
     return judge(step, key);
   }
   round.granted.add(from);
+  if (KV_PLANTED(kStrictArchiveNotAsked)) answer.requests.clear();
+  key.archived.insert(key.archived.end(), answer.requests.begin(), answer.requests.end());
   if (answer.has_voted && round.stage != Stage::kAccepting)
     round.votes.emplace_back(from, answer.held);
   if (KV_PLANTED(kStrictNewest)) answer.version.reset();
@@ -369,12 +401,12 @@ void Rounds::propose(Step& step, Key& key) {
   if (greatest_hlc(*held) >= time_of(round.newest) || replica.clock().contains(round.newest->dot))
     round.newest = version_in(*held);
   if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
+  const NodeSet voters = voters_of_newest(round);
+  round.is_newest_decided = is_majority(key, voters);
   Draft next = draft(step, key);
   // Only a later version makes sure that an earlier proposal cannot win any more.
   const bool is_first = key.waiting.begin()->second.attempts.empty();
-  if (const NodeSet voters = voters_of_newest(round);
-      next.changes() == 0 && is_first && is_majority(key, voters))
-    return decide(key, voters);
+  if (next.changes() == 0 && is_first && round.is_newest_decided) return decide(key, voters);
   if (next.changes() == 0) KV_MARK(kStrictProposedAgain);
   follow_ups_.note_promised(key.partition, round.ballot);
   put_to_vote(step, key, std::move(next), *held);
@@ -393,6 +425,7 @@ void Rounds::put_to_vote(Step& step, Key& key, Draft next, const Object& held) {
   }
   ++counters_.proposals;
   key.must_ask = true;  // until it is decided
+  key.undecided = round.ballot;
   round.newest = Version{take.version.dot, round.ballot, {}};
   for (auto& [place, waiting] : key.waiting) {
     if (place >= round.until) break;
@@ -405,8 +438,16 @@ void Rounds::put_to_vote(Step& step, Key& key, Draft next, const Object& held) {
 // Carries out the round's operations on its newest version, and notes their answers.
 Draft Rounds::draft(Step& step, Key& key) {
   Round& round = key.round;
-  Draft next(round.newest, {round.ballot, replicas_.at(key.partition).state().floor,
-                            time_for(key, step.now), window_ms_});
+  const Replica& replica = replicas_.at(key.partition);
+  Draft::Setting setting{round.ballot, replica.state().floor, time_for(key, step.now),
+                         request_limits_.window_ms};
+  if (replica.voted_format() >= kRequestsFormat)
+    setting.archive = Draft::Archive{.found = key.archived,
+                                     .batch = request_limits_.archive_batch,
+                                     .is_full = replica.requests().size() >= request_limits_.most,
+                                     .is_newest_decided = round.is_newest_decided,
+                                     .coordinator = replica.actor()};
+  Draft next(round.newest, setting);
   const bool has_expired = next.changes() > 0;
   std::size_t count = 0;
   std::size_t weight = 0;
@@ -475,6 +516,7 @@ void Rounds::decide(Key& key, const NodeSet& voters) {
   }
   key.failures = 0;
   key.must_ask = false;
+  key.undecided = {};
   pause(key, kAtOnce);
 }
 

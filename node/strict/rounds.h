@@ -34,9 +34,9 @@ namespace strict {
 
 class Rounds {
  public:
-  // What is given by reference outlives it. `window_ms`: as in RequestLimits.
+  // What is given by reference outlives it.
   Rounds(const PeerStates& peer_states, Replicas& replicas, Voter& voter, FollowUps& follow_ups,
-         Router& router, Commands& commands, Rng rng, std::int64_t window_ms)
+         Router& router, Commands& commands, Rng rng, RequestLimits request_limits)
       : peer_states_(peer_states),
         replicas_(replicas),
         voter_(voter),
@@ -44,7 +44,7 @@ class Rounds {
         router_(router),
         commands_(commands),
         rng_(rng),
-        window_ms_(window_ms) {}
+        request_limits_(request_limits) {}
 
   // Why this node cannot coordinate in the partition; empty: it can.
   std::string obstacle(Partition partition, Now now) const;
@@ -97,12 +97,17 @@ class Rounds {
     NodeSet refusing{};
     std::vector<std::pair<NodeIndex, Hlc>> votes{};
     bool is_superseded = false;
+    bool is_newest_decided = false;  // A majority is known to have voted for `newest`.
   };
   struct Key {
     Partition partition;
     const std::string* name = nullptr;
     std::map<std::uint64_t, Waiting> waiting{};  // in the order in which they came
     Round round{};
+    // The request ids of the round's operations, and the records of them that replicas have archived.
+    std::vector<std::uint64_t> request_names{};
+    std::vector<storage::RequestRecord> archived{};
+    Hlc undecided{};  // The ballot of this node's last proposal, until some round is decided.
     bool must_ask = false;
     int failures = 0;  // of rounds, in a row
     std::pair<Instant, std::uint64_t> wake{};
@@ -112,6 +117,7 @@ class Rounds {
   void wake_at(Key& key, Instant when);
   void pause(Key& key, Instant until);
   void begin(Step& step, Key& key);
+  absl::Status look_up_requests(Step& step, Key& key, const Replica& replica);
   bool lacks_clocks(const Key& key, Now now) const;
   MajorityTime time_for(const Key& key, Now now) const;
   std::optional<Hlc> follow_up(const Key& key, const Replica& replica, const Object& held, Now now);
@@ -143,7 +149,7 @@ class Rounds {
   Router& router_;
   Commands& commands_;
   Rng rng_;
-  const std::int64_t window_ms_;
+  const RequestLimits request_limits_;
 
   std::map<std::pair<Partition, std::string>, Key> keys_;
   std::map<std::uint64_t, Key*> by_round_;

@@ -25,7 +25,7 @@ constexpr std::size_t kManyExpiringBytes = 4 << 20;
 
 StrictKeys::StrictKeys(const PeerStates& peer_states, Replicas& replicas, Router& router,
                        strict::Commands& commands, Rng rng, std::size_t max_pending,
-                       std::int64_t window_ms)
+                       RequestLimits request_limits)
     : peer_states_(peer_states),
       replicas_(replicas),
       router_(router),
@@ -33,7 +33,7 @@ StrictKeys::StrictKeys(const PeerStates& peer_states, Replicas& replicas, Router
       max_pending_(max_pending),
       recovery_(peer_states, replicas, voter_, router),
       follow_ups_(peer_states),
-      rounds_(peer_states, replicas, voter_, follow_ups_, router, commands, rng, window_ms) {}
+      rounds_(peer_states, replicas, voter_, follow_ups_, router, commands, rng, request_limits) {}
 
 bool StrictKeys::only_reads(const StrictOperation& operation) const {
   return operation.kind == OperationKind::kGet ||

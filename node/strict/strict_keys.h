@@ -18,9 +18,10 @@ class StrictKeys {
  public:
   using Task = strict::Task;
 
-  // What is given by reference outlives it. `window_ms`: as in RequestLimits.
+  // What is given by reference outlives it.
   StrictKeys(const PeerStates& peer_states, Replicas& replicas, Router& router,
-             strict::Commands& commands, Rng rng, std::size_t max_pending, std::int64_t window_ms);
+             strict::Commands& commands, Rng rng, std::size_t max_pending,
+             RequestLimits request_limits);
 
   void start(Step& step, ClientWrite write);
   void start(Step& step, ClientGet get);

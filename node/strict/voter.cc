@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/replica/requests/strict_archive.h"
 #include "node/strict/fence_floor.h"
 
 namespace kv::strict {
@@ -17,6 +18,10 @@ constexpr std::int64_t kReserveMs = 2'000;
 constexpr std::int64_t kPromiseMs = 10'000;
 
 Hlc later_by(Hlc time, std::int64_t ms) { return hlc_from_wall(WallMs{time.wall_ms() + ms}); }
+
+void warn_of_failed_read(Step& step, const absl::Status& status) {
+  step.effects.warnings.push_back(absl::StrCat("strict key: ", status.ToString()));
+}
 
 }  // namespace
 
@@ -63,7 +68,7 @@ std::optional<Object> Voter::held_by(Step& step, NodeIndex from, const Replica& 
   if (replica.may_vote()) {
     auto object = replica.read(step.tx.view, key);
     if (object.ok()) return *std::move(object);
-    step.effects.warnings.push_back(absl::StrCat("strict key: ", object.status().ToString()));
+    warn_of_failed_read(step, object.status());
   }
   refuse(from, replica, round, StrictVerdict::kUnable);
   return std::nullopt;
@@ -83,6 +88,11 @@ bool Voter::promise(Step& step, NodeIndex from, Replica& replica, const StrictPr
                     Object object) {
   const Hlc held = greatest_hlc(object);
   hear(replica, held);
+  auto archived = find_archived(replica.requests(), step.tx.view, ask.request_names);
+  if (!archived.ok()) {
+    warn_of_failed_read(step, replica.record_if_corrupt(archived.status()));
+    return refuse(from, replica, ask.round, StrictVerdict::kUnable);
+  }
   auto& keys = of(replica).keys;
   std::uint64_t sync = 0;
   if (ask.ballot != Hlc{}) {
@@ -101,6 +111,7 @@ bool Voter::promise(Step& step, NodeIndex from, Replica& replica, const StrictPr
   StrictAnswer answer{ask.round, StrictVerdict::kGranted, latest(replica), held,
                       object.versions.empty() || object.voted == held};
   if (KV_PLANTED(kStrictVote)) answer.has_voted = true;
+  answer.requests = *std::move(archived);
   if (held > ask.has) answer.version = std::move(object.versions.front());
   answer_after(sync, {from, replica.partition(), std::move(answer)});
   return true;
@@ -126,7 +137,10 @@ bool Voter::vote(Step& step, NodeIndex from, Replica& replica, const StrictAccep
     return refuse(from, replica, take.round, StrictVerdict::kSuperseded);
   hear(replica, version.hlc);
   if (raises_floor(take.key)) refuse_up_to(replica, Hlc{version.hlc.bits - 1});
-  replica.vote(step.tx, take.key, object, version);
+  if (const absl::Status status = replica.vote(step.tx, take.key, object, version); !status.ok()) {
+    warn_of_failed_read(step, status);
+    return refuse(from, replica, take.round, StrictVerdict::kUnable);
+  }
   OfKey& known = of(replica).keys[take.key];
   known = {{}, {}, next_sync()};  // the version keeps the promise from now on
   if (KV_PLANTED(kStrictUnsynced)) known.sync = 0;

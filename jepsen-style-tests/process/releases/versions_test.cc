@@ -366,6 +366,53 @@ TEST_P(Versions, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
   expect_equal(cluster);
 }
 
+// Runs single operations, batches, a scan and concurrent callers with that `kv`. Returns the report
+// of `kv bench`.
+Json exercise_client(const DirectCluster& cluster, const std::string& program) {
+  const auto kv = [&](const Arguments& arguments, const std::string& input = "") {
+    Command command = cluster.kv().command(arguments);
+    command.argv.front() = program;
+    command.input = input;
+    const Result result = run(command);
+    EXPECT_EQ(result.code, 0) << result;
+    return result.out;
+  };
+  const Records records = make_records("key-", 300);
+  kv({"import", "-"}, to_tsv(records));
+  kv({"put", "single", "value"});
+  EXPECT_EQ(kv({"get", "single"}), "value");
+  kv({"del", "single"});
+  EXPECT_EQ(difference(records, parse_json_lines(kv({"export"}))), "");
+  for (const std::string policy : {"counter", "strict"}) {
+    kv({"bucket", "create", policy, "--policy", policy});
+    for (int i = 0; i < 2; ++i) kv({"--bucket", policy, "incr", "n", "5", "--request-id", "once"});
+    EXPECT_EQ(kv({"--bucket", policy, "get", "n"}), "5");
+  }
+  return Json::parse(kv({"bench", "f", "--records", "100", "--callers", "8", "--warmup", "0",
+                         "--seconds", "2", "-o", "json"}));
+}
+
+TEST_P(VersionsWithFormat2, ItsClientWorksWithNewNodes) {
+  const DirectCluster cluster({.settings = kPatient});
+  cluster.await_votes();
+  const std::string old_kv = std::filesystem::path(released_).replace_filename("kv");
+  EXPECT_GT(exercise_client(cluster, old_kv).at("operations"), 0);
+}
+
+TEST_P(VersionsWithFormat2, ANewClientUsesStreamsOnlyWhereNodesOfferThem) {
+  DirectCluster cluster({.settings = kPatient, .program = released_});
+  cluster.await_votes();
+  const Json old_nodes = exercise_client(cluster, kv_binary());
+  EXPECT_GT(old_nodes.at("operations"), 0);
+  EXPECT_EQ(old_nodes.at("streamed"), 0);
+  restart_as(cluster, "n1", kvnode_binary());
+  const Json mixed =
+      cluster.kv().json({"bench", "mixed", "--records", "100", "--warmup", "0", "--seconds", "2"});
+  EXPECT_EQ(mixed.at("errors"), 0);
+  EXPECT_GT(mixed.at("streamed"), 0);
+  EXPECT_LT(mixed.at("streamed"), mixed.at("operations"));
+}
+
 TEST_P(VersionsWithFormat2, Format3NeedsEveryNodeAndThenKeepsThisReleaseOut) {
   DirectCluster cluster({.settings = kPatient, .with_redis = true, .program = released_});
   await_format_2(cluster);
@@ -382,9 +429,25 @@ TEST_P(VersionsWithFormat2, Format3NeedsEveryNodeAndThenKeepsThisReleaseOut) {
                   testing::EndsWith("QUEUED\n" + std::to_string(++count) + "\n" +
                                     std::to_string(3 + stage) + "\n"));
   };
+  // Each call sends a new request id, and repeats those of all earlier releases and formats.
+  ASSERT_EQ(cluster.at("n1")({"bucket", "create", "retried", "--policy", "counter"}).code, 0);
+  int requests = 0;
+  const auto repeat_requests = [&] {
+    ++requests;
+    for (int i = 0; i < requests; ++i)
+      for (const Node& node : cluster.nodes())
+        EXPECT_EQ(cluster
+                      .at(node.id)(
+                          {"--bucket", "retried", "incr", "n", "--request-id", std::to_string(i)})
+                      .code,
+                  0);
+    EXPECT_EQ(cluster.at("n1")({"--bucket", "retried", "get", "n"}).out, std::to_string(requests));
+  };
+  repeat_requests();
   for (const std::string id : {"n1", "n2"}) {
     restart_as(cluster, id, kvnode_binary());
     run_transactions();
+    repeat_requests();
   }
   EXPECT_THAT(cluster.at("n1")({"cluster", "upgrade"}).err, HasSubstr("run an older release: n3"));
   EXPECT_THAT(cluster.at("n3")({"cluster", "upgrade"}).err, HasSubstr("formats only up to 2"));
@@ -395,6 +458,8 @@ TEST_P(VersionsWithFormat2, Format3NeedsEveryNodeAndThenKeepsThisReleaseOut) {
   ASSERT_EQ(cluster.at("n3").json({"cluster", "upgrade"})["voted_format"], 3);
   cluster.await_votes();
   run_transactions();
+  repeat_requests();
+  repeat_requests();
   serve_redis_clients(cluster, "after");
   EXPECT_EQ(redis_cli(cluster.node("n2"), {"INCR", "before:n"}), "16\n");
   expect_equal(cluster);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
+#include "node/ring/topology.h"
 
 namespace kv::sim {
 namespace {
@@ -65,7 +66,9 @@ StrictClients::Asked StrictClients::make(const Action& action) const {
   operation.start_us = operation.end_us = cluster_.now().us;
   operation.who = absl::StrCat("n", action.node + 1);
   options.timeout_ms = action.amount;
-  options.is_first_attempt = true;
+  // Some clients, such as those of the HTTP API, do not say that an id is new.
+  options.is_first_attempt =
+      plan_.cluster.voted_format < kRequestsFormat || action.request % 3 != 1;
   asked.is_command = action.request == 0 && rng.below(6) == 0;
   if (action.kind == Kind::kGet) return asked;
   if (action.request > 0) options.request_id = absl::StrCat(action.request);
@@ -149,10 +152,16 @@ StrictEnd StrictClients::outcome_of(const ClientReply& reply, Operation& operati
                                                                 : StrictEnd::kOk;
   }
   const WriteResult& result = std::get<ClientWriteReply>(reply).result;
+  if (result.outcome == kv::Outcome::kUnknown &&
+      result.code == absl::StatusCode::kFailedPrecondition &&
+      plan_.cluster.voted_format >= kRequestsFormat)
+    violate_(Check::kRequestOnce, absl::StrCat("a request id was forgotten within its window: ",
+                                               check::in_words(operation)));
   if (result.outcome == kv::Outcome::kUnknown) return StrictEnd::kUnknown;
   if (result.outcome == kv::Outcome::kNotApplied)
     return is_refusal(result.code) ? StrictEnd::kNotMet : StrictEnd::kNotApplied;
-  if (operation.outcome == StrictEnd::kOk && operation.fence != result.hlc.bits)
+  if (operation.outcome == StrictEnd::kOk &&
+      (operation.fence != result.hlc.bits || operation.sum != result.sum.value_or(0)))
     violate_(Check::kStrictOrder,
              absl::StrCat("one request was made twice: ", check::in_words(operation)));
   operation.fence = result.hlc.bits;

@@ -102,7 +102,11 @@ TEST_F(StrictTest, ARequestIsAnsweredAlikeOrNotAtAllButNeverMadeTwice) {
   EXPECT_EQ(add(2, "6", "a", false).code, absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(add(2, "10", "overtakes", false).sum, 16);
   for (std::size_t i = 0; i < strict::kKeptRequests; ++i) add(0, "0", std::to_string(i));
-  EXPECT_EQ(add(2, "5", "a", false).outcome, Outcome::kUnknown);
+  for (std::size_t node = 0; node < 3; ++node) {
+    const WriteResult forgotten = add(node, "5", "a", false);
+    EXPECT_EQ(forgotten.outcome, Outcome::kUnknown);
+    EXPECT_EQ(forgotten.code, absl::StatusCode::kFailedPrecondition) << "clients do not retry it";
+  }
   EXPECT_EQ(add(2, "10", "overtakes").sum, 16) << "its first attempt comes last";
   const WriteResult last = add(0, "0");
   EXPECT_EQ(last.sum, 16);

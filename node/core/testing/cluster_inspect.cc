@@ -6,6 +6,8 @@
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/core/testing/cluster.h"
+#include "node/replica/requests/generations.h"
+#include "node/replica/requests/legacy_requests.h"
 #include "node/storage/collections.h"
 #include "node/storage/keys.h"
 
@@ -260,17 +262,34 @@ bool Cluster::has_staged_pages(std::size_t node) const {
 }
 
 std::size_t Cluster::forgettable(std::size_t node) const {
+  const std::int64_t most_ms = 2 * options_.core.requests.window_ms;
+  // The request ids of strict keys wait for the clocks of other replicas, too.
+  WallMs slowest = wall(node);
+  for (std::size_t other = 0; other < nodes_.size(); ++other)
+    slowest = std::min(slowest, wall(other));
+  const storage::WriteBatch none;
+  const storage::View view(*nodes_[node].engine, none);
   std::size_t found = 0;
   for (std::uint32_t p = 0; p < ring_.all_partitions(); ++p) {
-    const std::string prefix =
-        storage::request_age_prefix(Partition{static_cast<std::uint16_t>(p)});
-    const absl::Status status = nodes_[node].engine->scan(
-        storage::Family::kMeta, prefix, storage::prefix_end(prefix), [&](auto key, auto) {
-          const std::int64_t age_ms = wall(node).ms - storage::request_age_of_key(key).at.ms;
-          found += age_ms > 2 * options_.core.requests.window_ms ? 1U : 0U;
+    const Partition partition{static_cast<std::uint16_t>(p)};
+    found += legacy_requests::count_until(view, partition, WallMs{wall(node).ms - most_ms - 1},
+                                          SIZE_MAX);
+    // Every stored record must belong to a listed generation that is not overdue.
+    const auto generations = read_generations(view, partition, UINT64_MAX);
+    KV_CHECK(generations.ok(), "looked at when disks are well");
+    std::vector<std::string> current;
+    for (const RequestGeneration& each : generations->all)
+      if (each.time.ms == 0 ||
+          (each.has_strict ? slowest : wall(node)).ms - each.time.ms <= most_ms)
+        current.push_back(storage::generation_prefix(partition, each.number));
+    const std::string list = storage::generations_key(partition);
+    nodes_[node].engine->inspect(
+        storage::Family::kMeta, storage::next_key(list), storage::prefix_end(list),
+        [&](std::string_view key, auto) {
+          const auto holds_it = [&](const std::string& prefix) { return key.starts_with(prefix); };
+          found += std::none_of(current.begin(), current.end(), holds_it) ? 1U : 0U;
           return true;
         });
-    KV_CHECK(status.ok(), "looked at when disks are well");
   }
   return found;
 }

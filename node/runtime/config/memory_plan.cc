@@ -9,6 +9,7 @@ constexpr std::uint64_t kProgramBytes = 40 * kMiB;
 constexpr std::uint64_t kBytesOfShard = 32 * kMiB;  // a group commit, in its several forms
 // Counts of keys and sizes, and the times of use for eviction (node/redis/), near their limits.
 constexpr std::uint64_t kCountsOfShard = 24 * kMiB;
+constexpr std::uint64_t kRequestFiltersOfShard = 64 * kMiB;  // for about 25,000 writes a second
 constexpr std::uint64_t kLeastCacheBytes = 8 * kMiB;
 constexpr std::uint64_t kBudgetForShard = 256 * kMiB;  // with less, another shard does not pay
 constexpr std::uint64_t kUsualPendingBytes = 64 * kMiB;
@@ -70,6 +71,11 @@ MemoryPlan divide(const Config& config, std::uint64_t budget, std::uint32_t shar
       given_cache > 0 ? std::min(plan.clients - least, plan.clients / 8) : plan.key_cache / 2;
   plan.waiting_commands = std::min(plan.max_replication_in_flight_bytes * shards, can_spare);
   (given_cache > 0 ? plan.clients : plan.key_cache) -= plan.waiting_commands;
+  // The filters of request ids save reads as a cache does, and work with any amount of memory.
+  plan.request_filters = std::min(
+      kRequestFiltersOfShard * shards,
+      given_cache > 0 ? std::min(plan.clients - least, plan.clients / 16) : plan.key_cache / 6);
+  (given_cache > 0 ? plan.clients : plan.key_cache) -= plan.request_filters;
   plan.lendable = plan.block_cache / 4 * 3;  // the rest keeps the indexes and filters of tables
   // Each shard may run a script, and clients keep a quarter of their part (victims.cc). Without a
   // given budget, a script has as much on every machine.

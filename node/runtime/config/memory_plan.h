@@ -25,9 +25,10 @@ struct MemoryPlan {
   std::uint64_t write_buffers = 0;
   std::uint64_t replication = 0;
   std::uint64_t waiting_commands =
-      0;                          // replicated commands that have arrived before their predecessors
-  std::uint64_t peer_queues = 0;  // what waits for other nodes beside replicated writes
-  std::uint64_t clients = 0;      // shared by all that is held for clients
+      0;  // replicated commands that have arrived before their predecessors
+  std::uint64_t request_filters = 0;  // Bloom filters of the stored request ids
+  std::uint64_t peer_queues = 0;      // what waits for other nodes beside replicated writes
+  std::uint64_t clients = 0;          // shared by all that is held for clients
 
   // The sizes that keep to them.
   std::uint64_t spare = 0;     // freed, and kept for reuse
@@ -40,7 +41,7 @@ struct MemoryPlan {
 
   std::uint64_t total() const {
     return process + block_cache + key_cache + write_buffers + replication + waiting_commands +
-           peer_queues + clients;
+           request_filters + peer_queues + clients;
   }
   // For one shard. If the budget has no room for them, the minimum comes out of `process`.
   std::uint64_t max_waiting_command_bytes() const {

@@ -25,6 +25,7 @@ TEST(MemoryPlan, UsesAllOfAGivenBudgetOnAnyMachine) {
       EXPECT_GE(plan.max_pending_bytes, kMinQueueBytes);
       EXPECT_GE(plan.max_replication_in_flight_bytes, kMinQueueBytes);
       EXPECT_LE(plan.shards * plan.max_waiting_command_bytes(), plan.waiting_commands);
+      EXPECT_GT(plan.request_filters, 0U);
       EXPECT_GT(plan.clients, 4 * plan.max_pending_bytes);
       EXPECT_LT(plan.shards * plan.max_script_heap_bytes.value(), plan.clients + plan.lendable);
     }

@@ -414,7 +414,7 @@ absl::Status RocksdbEngine::commit(const WriteBatch& batch) {
                             changes.GetDataSize());
     if (impl_->boot_file != nullptr)
       impl_->boot_file->committed(impl_->db->GetLatestSequenceNumber());
-    return batch.ranges().empty() ? absl::OkStatus() : drop_erased_tables(batch);
+    return batch.erases_live_range() ? drop_erased_tables(batch) : absl::OkStatus();
   }
   const absl::Status mapped = from_rocksdb(status, impl_->data_dir);
   if (absl::IsDataLoss(mapped)) mark_damaged(impl_->data_dir, status.ToString());
