@@ -252,6 +252,10 @@
   X(kExpiredLeavesNoFloor, "a write's time may be before that of a dropped expired version")    \
   X(kEmptiedByOwnClock, "one clock decides that a value has expired and loses its bytes")       \
   X(kGraceWithoutMajority, "an expired key is deleted after the grace, whoever has heard")      \
+  X(kLatestTtlWins, "the later of two concurrent TTLs wins, not the longer")                    \
+  X(kDeleteDropsTtl, "a write that is concurrent with a delete loses its TTL")                  \
+  X(kExpiredDataReturns, "a TTL revives what had expired before its key was created")           \
+  X(kLateWriteExpires, "a write expires by a deadline that had passed before it")               \
   X(kExpiredUnheard, "a key that has expired is deleted though others may have given it time")  \
   X(kHalfOfACommand, "what one command has written is taken elsewhere one after the other")     \
   X(kLowDiskSplitsCommand, "a low disk takes the deletes of a command without its values")      \

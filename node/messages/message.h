@@ -181,6 +181,10 @@ struct KeyWrite {
   bool adds = false;     // to a strict key: the value is a number to be added to what is there
   WallMs until{};        // as in Version; such a write is never forwarded
   Clock session{};       // dots of the key's partition that the client's session has seen
+  // These three are never forwarded. The first two are as in Version.
+  Hlc ttl_origin{};
+  Preference preference{};
+  Hlc expired_before{};  // The writer knows that versions with earlier timestamps have expired.
   bool operator==(const KeyWrite&) const = default;
 };
 

@@ -111,7 +111,8 @@ void resolve_and_journal(Conflicts& conflicts, Transaction& tx, const std::strin
 
 // Where readers see one of several concurrent values, journals the others that a write supersedes.
 void journal_unseen(Conflicts& conflicts, ReplicaOwner* owner, Transaction& tx, const Delta& write,
-                    const std::vector<Version>& versions, const ObservedKey* observed) {
+                    const std::vector<Version>& versions, const ObservedKey* observed,
+                    Hlc expired_before) {
   if (KV_PLANTED(kConflictOfSeen)) conflicts.note(tx, write.key, versions, write.version);
   if (versions.size() < 2) return;
   const Policy& policy = storage::policy_of(write.key);
@@ -119,7 +120,8 @@ void journal_unseen(Conflicts& conflicts, ReplicaOwner* owner, Transaction& tx, 
   // A version is no rival if another replica knows it to be replaced.
   std::vector<Version> rivals = versions;
   std::erase_if(rivals, [&](const Version& each) {
-    return (observed != nullptr && !dots_of(observed->object).contains(each.dot)) ||
+    return each.hlc < expired_before ||
+           (observed != nullptr && !dots_of(observed->object).contains(each.dot)) ||
            (owner != nullptr && !owner->can_conflict(write.key, each));
   });
   if (rivals.size() < 2) return;
@@ -473,6 +475,8 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   delta.context.add(dot);
   delta.version = {dot, hlc.tick(wall, seen), std::move(change->value), change->expires};
   delta.version.until = write.until;
+  delta.version.ttl_origin = write.ttl_origin;
+  delta.version.preference = write.preference;
   delta.request = write.request;
   if (write.expires_ms != 0 || write.ttl_ms > 0) {
     const std::int64_t at =
@@ -486,7 +490,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   const bool may_be_copied = !delta.request.has_value() || voted_format_ >= kRequestsFormat;
   if (!peers_.empty() && may_be_copied && is_plain_overwrite(delta, policy, *object, state_.clock))
     copy_state = state_digest(key, policy);
-  journal_unseen(conflicts_, owner_, tx, delta, object->versions, observed);
+  journal_unseen(conflicts_, owner_, tx, delta, object->versions, observed, write.expired_before);
   if (KV_PLANTED(kForgetsSuperseded) && peers_.empty())
     for (const Version& old : object->versions)
       if (old.dot.actor != state_.actor)
