@@ -2,7 +2,7 @@
 // out. A *login* is a visit that finds the key missing and adds the first item.
 //
 // An item must be there as long as a client was promised that, by a renewal or by the TTL that its own
-// writer saw. It must be gone when all such promises have ended or were replaced. In particular, another
+// writer saw. It must be gone when all such promises have ended or were replaced. In particular, a later
 // login under the same name does not prolong it.
 #include <algorithm>
 #include <array>
@@ -104,15 +104,14 @@ class SessionJudge {
     return logins;
   }
 
-  // A renewal covers the items that it found, and those that were concurrently added to their session.
+  // A renewal covers the items that it found, and those that were concurrently added after their login,
+  // which one server would have put into the same session.
   bool may_cover(const Visit& renewal, const Visit& item) {
     if (had(renewal, item)) return true;
     if (renewal.must_see(item)) return false;
-    const Visits& renewed = logins_of(&renewal);
-    return renewed.contains(nullptr) ||
-           std::ranges::any_of(logins_of(&item), [&](const Visit* login) {
-             return login == nullptr || renewed.contains(login);
-           });
+    return std::ranges::any_of(logins_of(&renewal), [&](const Visit* login) {
+      return login == nullptr || !order_.is_later(*login->command, *item.command);
+    });
   }
   bool must_cover(const Visit& renewal, const Visit& item) {
     if (had(renewal, item)) return true;
