@@ -89,6 +89,9 @@ struct Asked {
   Shard::OnTime took{};
 };
 struct UnderWay {
+  explicit UnderWay(Asked& asked)
+      : answer(std::move(asked.answer)), bytes(asked.bytes), restarts(asked.restarts) {}
+
   OnAnswer answer;
   std::size_t bytes = 0;                                                    // of the request
   std::variant<std::monostate, ClientGet, ClientScan, ClientCommand> read;  // to begin it again
@@ -108,6 +111,21 @@ struct SyncEnded {
 struct ShrinkIndexes {};
 using Queued = std::variant<Asked, Received, PeerUp, PeerDown, WallHeard, NewTopology,
                             TopologyHeard, NewSizeLimits, SyncEnded, ShrinkIndexes, Inspect, Look>;
+
+Asked to_asked(ClientCommand&& command, Shard::OnCommand&& answer) {
+  std::size_t bytes = 0;
+  for (const std::string& arg : command.args) bytes += arg.size();
+  return {std::move(command), std::move(answer), bytes};
+}
+
+Asked to_asked(ClientControl&& control, Shard::OnCommand&& answer) {
+  std::size_t bytes = 0;
+  if (const auto* publication = std::get_if<Publication>(&control.what))
+    bytes = publication->channel.size() + publication->payload.size();
+  if (const auto* wait = std::get_if<ClientControl::AwaitKey>(&control.what))
+    bytes = wait->key.size();
+  return {std::move(control), std::move(answer), bytes};
+}
 
 std::size_t bytes_of(const Queued& item) {
   if (const auto* asked = std::get_if<Asked>(&item)) return asked->bytes;
@@ -213,7 +231,8 @@ struct Shard::Impl {
   }
   void follow_ring();
 
-  bool ask(Asked asked);
+  bool ask(Asked&& asked);  // A rejected request is left unchanged.
+  void ask_or_reject(Asked asked);
   void post(Queued item, bool bulk = false);
   bool is_much() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     return queue_load.bytes + bulk_load.bytes > kBytesForOthers;
@@ -322,7 +341,7 @@ CoreOptions Shard::Impl::core_options() {
 
 // ---- Queueing, on any thread ------------------------------------------------------------------------------------------
 
-bool Shard::Impl::ask(Asked asked) {
+bool Shard::Impl::ask(Asked&& asked) {
   const MutexLock lock(mutex);
   const bool is_full =
       queue_load.requests + bulk_load.requests >= options.max_queued_requests ||
@@ -343,6 +362,11 @@ bool Shard::Impl::ask(Asked asked) {
     queue.emplace_back(std::move(asked));
   wake();
   return true;
+}
+
+void Shard::Impl::ask_or_reject(Asked asked) {
+  const OnCommand& on_command = std::get<OnCommand>(asked.answer);
+  if (!ask(std::move(asked))) on_command({0, unavailable("the node's request queue is full")});
 }
 
 void Shard::Impl::post(Queued item, bool bulk) {
@@ -532,10 +556,7 @@ bool Shard::Impl::reject_for_reads(Asked& asked) {
 
 void Shard::Impl::handle_request(Asked& asked, Now at) {
   const std::uint64_t id = next_id++;
-  UnderWay& started = under_way[id];
-  started.answer = std::move(asked.answer);
-  started.bytes = asked.bytes;
-  started.restarts = asked.restarts;
+  UnderWay& started = under_way.emplace_hint(under_way.end(), id, asked)->second;
   if (const auto* get = std::get_if<ClientGet>(&asked.request)) started.read = *get;
   if (const auto* scan = std::get_if<ClientScan>(&asked.request)) started.read = *scan;
   if (const auto* command = std::get_if<ClientCommand>(&asked.request)) {
@@ -669,7 +690,8 @@ void Shard::Impl::answer_all(std::vector<ClientReply>& replies) {
 
 void Shard::Impl::answer(ClientReply& reply) {
   const std::uint64_t id = std::visit([](const auto& r) { return r.id; }, reply);
-  const auto it = under_way.find(id);
+  auto it = under_way.begin();  // Most requests are answered in order.
+  if (it == under_way.end() || it->first != id) it = under_way.find(id);
   KV_CHECK(it != under_way.end(), "every request is answered once");
   held_bytes -= it->second.bytes;  // first: who is answered may ask again
   if (const auto reads = connection_reads.find(it->second.connection);
@@ -845,18 +867,19 @@ bool Shard::submit(ClientScan scan, OnRead answer, OnTime took) {
 }
 
 bool Shard::submit(ClientCommand command, OnCommand answer) {
-  std::size_t bytes = 0;
-  for (const std::string& arg : command.args) bytes += arg.size();
-  return impl_->ask({std::move(command), std::move(answer), bytes});
+  return impl_->ask(to_asked(std::move(command), std::move(answer)));
 }
 
 bool Shard::submit(ClientControl control, OnCommand answer) {
-  std::size_t bytes = 0;
-  if (const auto* publication = std::get_if<Publication>(&control.what))
-    bytes = publication->channel.size() + publication->payload.size();
-  if (const auto* wait = std::get_if<ClientControl::AwaitKey>(&control.what))
-    bytes = wait->key.size();
-  return impl_->ask({std::move(control), std::move(answer), bytes});
+  return impl_->ask(to_asked(std::move(control), std::move(answer)));
+}
+
+void Shard::submit_or_reject(ClientCommand&& command, OnCommand&& answer) {
+  impl_->ask_or_reject(to_asked(std::move(command), std::move(answer)));
+}
+
+void Shard::submit_or_reject(ClientControl&& control, OnCommand&& answer) {
+  impl_->ask_or_reject(to_asked(std::move(control), std::move(answer)));
 }
 
 bool Shard::submit(ClientChange change, OnChange answer) {

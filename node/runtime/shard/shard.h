@@ -115,6 +115,9 @@ class Shard {
   bool submit(ClientCommand command, OnCommand answer);
   bool submit(ClientControl control, OnCommand answer);
   bool submit(ClientChange change, OnChange answer);  // to the first shard
+  // These answer a rejected request themselves, so the caller need not keep a copy of `answer`.
+  void submit_or_reject(ClientCommand&& command, OnCommand&& answer);
+  void submit_or_reject(ClientControl&& control, OnCommand&& answer);
 
   // From the peers' side; never refused, since what a peer may have under way is bounded.
   void post(FromPeer message, std::size_t encoded_bytes);
@@ -168,8 +171,7 @@ class Shards {
 template <typename Request>
 void submit_command(const Shards& shards, Request request, Shard::OnCommand done) {
   Shard& shard = shards.of(request.partition);
-  if (!shard.submit(std::move(request), done))
-    done({0, unavailable("the node's request queue is full")});
+  shard.submit_or_reject(std::move(request), std::move(done));
 }
 
 }  // namespace kv

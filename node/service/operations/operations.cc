@@ -85,7 +85,7 @@ absl::StatusOr<std::string> key_in(const storage::Bucket& bucket,
 v1::WriteResponse response_to(const ClientWriteReply& reply, const Ring& ring,
                               const std::string& token, const std::string& session) {
   v1::WriteResponse response;
-  response.set_session(session);
+  if (!session.empty()) response.set_session(session);
   *response.mutable_dot() = to_proto(reply.result.dot);
   response.set_token(token);
   response.set_acks(reply.result.acks);
@@ -130,7 +130,7 @@ void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone do
 void Operations::read(ClientGet get, std::optional<Session> session, GetDone done) const {
   const Partition partition = get.partition;
   if (session.has_value()) get.session = needs_of(*session, partition);
-  const auto answer = [done, this, partition, session](const ClientReadReply& reply) {
+  auto answer = [done, this, partition, session](const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
     v1::GetResponse response;
     to_proto(reply, ring_, &response);
@@ -141,7 +141,8 @@ void Operations::read(ClientGet get, std::optional<Session> session, GetDone don
     }
     done(std::move(response), {});
   };
-  if (!shards_.of(partition).submit(std::move(get), answer)) done({}, not_applied(queue_full()));
+  if (!shards_.of(partition).submit(std::move(get), std::move(answer)))
+    done({}, not_applied(queue_full()));
 }
 
 void Operations::put(v1::PutRequest& request, Instant deadline, WriteDone done,
@@ -330,9 +331,8 @@ void Operations::write(ClientWrite write, std::optional<Session> session, WriteD
   if (storage::is_strict(write.key))
     return write_strict(std::move(write), session, std::move(done));
   Shard& shard = shards_.of(write.partition);
-  const auto answer = [done, this, key = write.key, partition = write.partition,
-                       token = write.token, is_delete = !write.value.has_value(),
-                       session](const ClientWriteReply& reply) {
+  auto answer = [done, this, key = write.key, partition = write.partition, token = write.token,
+                 is_delete = !write.value.has_value(), session](const ClientWriteReply& reply) {
     const std::string token_after =
         reply.result.dot.counter > 0
             ? token_after_write(token, reply.result.dot, reply.result.hlc, is_delete, key)
@@ -343,16 +343,16 @@ void Operations::write(ClientWrite write, std::optional<Session> session, WriteD
       return done({}, to_failure(reply.result, token_after, session_after));
     done(response_to(reply, ring_, token_after, session_after), {});
   };
-  if (!shard.submit(std::move(write), answer)) done({}, not_applied(queue_full()));
+  if (!shard.submit(std::move(write), std::move(answer))) done({}, not_applied(queue_full()));
 }
 
 // A session has nothing to remember of it: every later read sees it.
 void Operations::write_strict(ClientWrite write, const std::optional<Session>& session,
                               WriteDone done) const {
   Shard& shard = shards_.of(write.partition);
-  const auto answer = [done, this, key = write.key, is_delete = !write.value.has_value(),
-                       same = session.has_value() ? encode_session(*session)
-                                                  : ""](const ClientWriteReply& reply) {
+  auto answer = [done, this, key = write.key, is_delete = !write.value.has_value(),
+                 same = session.has_value() ? encode_session(*session)
+                                            : ""](const ClientWriteReply& reply) {
     const WriteResult& result = reply.result;
     if (result.outcome != Outcome::kApplied) return done({}, to_failure(result, "", same));
     v1::WriteResponse response =
@@ -361,7 +361,7 @@ void Operations::write_strict(ClientWrite write, const std::optional<Session>& s
     if (result.sum.has_value()) response.set_sum(*result.sum);
     done(std::move(response), {});
   };
-  if (!shard.submit(std::move(write), answer)) done({}, not_applied(queue_full()));
+  if (!shard.submit(std::move(write), std::move(answer))) done({}, not_applied(queue_full()));
 }
 
 void Operations::batch(v1::BatchRequest& request, Instant deadline, BatchDone done,
