@@ -21,11 +21,12 @@ merged 2 values into 1 - buy milk, call Bo
 visits: 1
 """
 PRELUDE = """
-import os, pickle, shutil, sys, threading, time, unittest
+import asyncio, os, pickle, shutil, sys, threading, time, unittest
 import dunlin
 raises = unittest.TestCase().assertRaisesRegex
 client = dunlin.Client(sys.argv[1:], timeout=60)
 keys = client.bucket()
+async_client = dunlin.AsyncClient(sys.argv[1:], timeout=60)
 """
 
 
@@ -53,10 +54,13 @@ class Package(unittest.TestCase):
         run(base_python(), "-m", "mypy", "--strict", "--cache-dir", self.folder / "mypy", *arguments, cwd=cwd)
 
     def test_the_source_is_typed_and_current(self):
-        self.mypy("src/dunlin", "generate.py", cwd=PACKAGE)
+        self.mypy("src/dunlin", "test", "generate.py", cwd=PACKAGE)
         run(PACKAGE / "generate.py", "--check")
         version = re.search(r"project\(dunlin VERSION (\S+)", (SOURCE / "CMakeLists.txt").read_text())[1]
         self.assertTrue((self.folder / f"dist/dunlin-{version}.tar.gz").exists(), "pyproject.toml has another version")
+
+    def test_against_fake_nodes(self):
+        run(self.python, "-B", PACKAGE / "test/transport_test.py")
 
     def test_it_installs_from_an_sdist_and_a_git_url(self):
         url = f"git+file://{self.folder}/repository#subdirectory=client/python"
@@ -112,6 +116,34 @@ class Package(unittest.TestCase):
                 keys.put("forked", "child")
                 os._exit(0)
             assert os.waitpid(child, 0)[1] == 0 and keys.get("forked").value == b"child"
+        """)
+
+    def test_both_processes_open_a_new_stream_after_a_fork(self) -> None:
+        self.program("""
+            import signal
+            from concurrent.futures import ThreadPoolExecutor
+            sums = client.create_bucket("sums", "counter")
+            def streams():
+                return sum(thread.name == "dunlin-stream" for thread in threading.enumerate())
+            async def add_in_tasks():
+                await asyncio.gather(*(async_client.bucket("sums").add("forks") for _ in range(100)))
+                cancelled = asyncio.create_task(async_client.bucket().get("k"))
+                await asyncio.sleep(0)
+                cancelled.cancel()
+                return cancelled  # its exception must not keep the connection open
+            def add():
+                with ThreadPoolExecutor(32) as threads:
+                    list(threads.map(sums.add, ["forks"] * 200))
+                task = asyncio.run(add_in_tasks())
+                assert streams()
+                return task
+            kept = add()
+            child = os.fork()
+            signal.alarm(120)
+            add()
+            if not child:
+                os._exit(0)
+            assert os.waitpid(child, 0)[1] == 0 and sums.counter("forks") == 900
         """)
 
     def test_watches_go_on_in_both_processes_after_a_fork(self):
@@ -296,6 +328,116 @@ class Package(unittest.TestCase):
             with raises(KeyError, "mine"), locks.lock("job", 600):
                 locks.delete("job")
                 raise KeyError("mine")
+        """)
+
+    def test_a_task_that_is_cancelled_at_any_request_leaves_no_lock(self) -> None:
+        self.program("""
+            import itertools
+            from dunlin._connection import Connection
+            stored, locks = client.create_bucket("locks", "strict"), async_client.bucket("locks")
+            send = Connection.call
+            async def cancel_from(first, options):
+                numbers = itertools.count()
+                async def cancelling(*args, **kwargs):
+                    if next(numbers) >= first:
+                        asyncio.get_running_loop().call_soon(task.cancel)
+                    return await send(*args, **kwargs)
+                async def work():
+                    async with locks.lock("cancelled", 600, **options) as lock:
+                        await lock.publish("working")
+                Connection.call = cancelling
+                task = asyncio.create_task(work())
+                await asyncio.wait([task])
+                Connection.call = send
+                return task.cancelled() or task.result()
+            for options in ({}, {"fair": True, "wait": 60}):
+                for first in itertools.count():
+                    if options:
+                        stored.put("cancelled", "a rival", ttl=0.1)
+                    was_cancelled = asyncio.run(cancel_from(first, options))
+                    assert stored.get("cancelled").value in (None, b"a rival") and not list(stored.scan(prefix="cancelled#")), first
+                    if not was_cancelled:
+                        break
+                assert first >= 5
+
+            async def hold(held):
+                async with locks.lock("cancelled", 600):
+                    held.set()
+                    await asyncio.Future()
+            async def end_while_it_is_held():
+                task = asyncio.create_task(hold(held := asyncio.Event()))
+                await held.wait()
+                return task
+            assert asyncio.run(end_while_it_is_held()).cancelled() and not stored.lock_holder("cancelled")
+        """)
+
+    def test_a_cancelled_task_removes_a_claim_whose_answer_was_lost(self) -> None:
+        relay = self.relay()
+        relay.lose_answer_to("the claimant")
+        self.program("""
+            direct = dunlin.Client(sys.argv[2], timeout=60).create_bucket("locks", "strict")
+            async def work():
+                async with async_client.bucket("locks").lock("claimed", 600, holder="the claimant"):
+                    await asyncio.Future()
+            async def main():
+                task = asyncio.create_task(work())
+                while not direct.lock_holder("claimed"):
+                    await asyncio.sleep(0.01)
+                task.cancel()
+                await asyncio.wait([task])
+                assert task.cancelled() and not direct.get("claimed").values
+            asyncio.run(main())
+        """, relay.address, self.address)
+
+    def test_a_burst_of_tasks_cancelled_iterators_and_coroutine_callbacks(self) -> None:
+        self.program("""
+            async def cancel_next(iterator):
+                task = asyncio.ensure_future(anext(iterator))
+                await asyncio.sleep(0)
+                task.cancel()
+                await asyncio.wait([task])
+                return [] if task.cancelled() else [task.result()]
+            async def main():
+                bucket, names = async_client.bucket(), [b"burst:%04d" % number for number in range(5000)]
+                await asyncio.gather(*(bucket.put(name, "v") for name in names))
+                scan = bucket.scan(prefix="burst:")
+                assert [entry.key for entry in await cancel_next(scan) + [entry async for entry in scan]] == names
+                async with bucket.watch("after the burst") as watch:
+                    await cancel_next(watch)
+                    await bucket.modify("after the burst", lambda values: asyncio.sleep(0, "awaited"))
+                    assert (await anext(watch)).value == b"awaited"
+                locks, losses = await async_client.create_bucket("locks", "strict"), asyncio.Queue()
+                with raises(dunlin.LockLost, "deleted"):
+                    async with locks.lock("lost", 600, on_lost=losses.put) as lock:
+                        await locks.delete("lost")
+                        await lock.publish("v")
+                assert losses.qsize() == 1
+            asyncio.run(main())
+        """)
+
+    def test_many_keys(self) -> None:
+        self.program("""
+            many = client.create_bucket("many", "siblings")
+            entries = {f"k{number}": b"%d" % number for number in range(1100)} | {f"large{size}": bytes(size << 20) for size in (2, 3, 4)}
+            assert len(many.put_many(entries, ttl=3600)) == len(entries)
+            reads = many.get_many([*entries, "missing", "k1"])
+            assert [read.value for read in reads] == [*entries.values(), None, b"1"] and reads[0].expires_at[0]
+            assert many.get_many([]) == many.put_many({}) == []
+
+            with raises(dunlin.PartlyApplied, "2 of 4 keys") as caught:
+                many.put_many([("a", "1"), ("", "2"), ("huge", bytes(5 << 20)), ("b", "3")])
+            error = pickle.loads(pickle.dumps(caught.exception))
+            assert [isinstance(result, dunlin.Written) for result in error.results] == [True, False, False, True]
+            many.delete("a")
+            many.put_many({"a": "1", "b": "3", "huge": "4"}, request_id=error.request_id)
+            assert [read.values for read in many.get_many(["a", "b", "huge"])] == [[], [b"3"], [b"4"]]
+
+            raises(ValueError, "given twice", many.put_many, {"twice": "1", b"twice": "2"})
+            raises(TypeError, "list of keys", many.get_many, "twice")
+            raises(dunlin.NotApplied, "INVALID_ARGUMENT", many.get_many, ["a", ""])
+            raises(dunlin.NotApplied, "NOT_FOUND", client.bucket("missing").put_many, {"a": "1", "b": "2"})
+            many.using(session=(session := dunlin.Session())).put_many({"c": "1", "d": "2"})
+            assert session.to_bytes() and not many.get("twice").values
         """)
 
     def test_threads_share_a_client_through_broken_connections_and_leak_none(self):

@@ -33,7 +33,8 @@ class Multiplexer:
         self._successor: SharedStream | None = None
         self._next_opening = -math.inf
         self._streams: list[SharedStream] = []  # including retired ones that wait for results
-        weakref.finalize(self, _cancel_all, self._streams, os.getpid()).atexit = False
+        finalizer = weakref.finalize(self, _cancel_all, self._streams, os.getpid())
+        setattr(finalizer, "atexit", False)  # the exit handlers of the program may still use the client
 
     def renew(self, now: float) -> SharedStream | None:
         """Opens a stream if one is needed, without waiting for its greeting. Returns the stream to use now."""
