@@ -8,6 +8,7 @@ kv_library(kv_client
        src/lock/lock.cc src/lock/lock_value.cc src/lock/observing.cc src/lock/queue.cc src/lock/taking.cc
        src/policies/balancer.cc src/policies/breaker.cc src/policies/lru.cc
        src/secure/credentials.cc src/secure/handshake.cc src/secure/identity.cc src/secure/tls_files.cc src/secure/users.cc
+       src/stream/blocking_attempt.cc src/stream/multiplex_call.cc src/stream/multiplexer.cc src/stream/node_stream.cc
        src/survey/cluster_changes.cc src/survey/conflicts.cc src/survey/inspect.cc src/survey/status.cc
   DEPS absl::status absl::statusor absl::strings absl::span
   PRIVATE_DEPS kv_proto_services OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
@@ -40,6 +41,6 @@ kv_test(client_test
   DEPS kv_client kv_client_testing)
 kv_test(client_connect_test
   SRCS src/async_test.cc src/cache/cache_test.cc src/connected/router_test.cc src/lock/lock_test.cc src/regions_test.cc
-       src/secure/login_test.cc
+       src/secure/login_test.cc src/stream/stream_test.cc
   DEPS kv_client kv_client_testing)
 kv_test(load_test SRCS src/load/histogram_test.cc src/load/workload_test.cc DEPS kv_load)

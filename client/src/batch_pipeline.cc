@@ -114,7 +114,7 @@ class BatchPipeline::Impl {
 };
 
 BatchPipeline::BatchPipeline(Client& client, BatchPipelineOptions options)
-    : impl_(std::make_unique<Impl>(client, *client.cluster_, std::move(options))) {}
+    : impl_(std::make_unique<Impl>(client, client.transport(), std::move(options))) {}
 BatchPipeline::~BatchPipeline() = default;
 
 void BatchPipeline::submit(std::vector<Operation> operations, Done done) {

@@ -8,6 +8,7 @@
 namespace kv::client {
 
 bool may_pass(const Failure& failure) {
+  if (failure.code == absl::StatusCode::kFailedPrecondition) return false;  // even if unknown
   if (failure.outcome == Outcome::kUnknown || !failure.reached) return true;
   return failure.code == absl::StatusCode::kUnavailable ||
          failure.code == absl::StatusCode::kResourceExhausted ||

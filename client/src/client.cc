@@ -14,6 +14,7 @@
 #include "client/src/connected/router.h"
 #include "client/src/messages.h"
 #include "client/src/ordered_cluster.h"
+#include "client/src/stream/exchange.h"
 #include "client/src/survey/status.h"
 #include "kv/limits.h"
 #include "kv/v1/backup.grpc.pb.h"
@@ -63,27 +64,21 @@ void note(Session* session, const std::string& bytes) {
   if (session != nullptr && !bytes.empty()) session->bytes = bytes;
 }
 
-// Of an attempt that failed. If not, the next is as good as the first: a busy strict key could not tell that of an id by itself.
-bool may_have_applied(const grpc::Status& status, RequestKind kind) {
-  return !status.ok() && judge(status, kind, "").failure.outcome == Outcome::kUnknown;
-}
+using StreamOperation = v1::MultiplexRequest::Operation;
 
-// Sends one write, by the method of that name.
-template <typename Method, typename Request>
-Result<WriteResult> write(Cluster& cluster, Method method, Request request,
+// Sends one write. `field` selects its place in an operation.
+template <typename Request>
+Result<WriteResult> write(Cluster& cluster, Request* (StreamOperation::*field)(), Request content,
                           const WriteOptions& options) {
   if (absl::Status status = check_request_id(options.request_id); !status.ok())
     return to_failure(status);
+  Exchange exchange;
+  Request& request = *(exchange.request.*field)();
+  request = std::move(content);
   const RequestKind kind = prepare(cluster, request);
-  v1::WriteResponse response;
-  std::optional<Failure> failure = cluster.run(
-      {kind, options.timeout, options.bucket, request.key(), options.sticky_to},
-      [&](Node::Stubs& stubs, grpc::ClientContext& context) {
-        announce_metadata_limit(context, options.token.size() + request.session().size());
-        const grpc::Status status = ((*stubs.key_value).*method)(&context, request, &response);
-        if (may_have_applied(status, kind)) request.clear_first_attempt();
-        return status;
-      });
+  std::optional<Failure> failure = cluster.execute(
+      {kind, options.timeout, options.bucket, request.key(), options.sticky_to}, exchange);
+  v1::WriteResponse& response = *exchange.result.mutable_write();
   note(options.session, failure.has_value() ? failure->session : response.session());
   if (failure.has_value()) return *std::move(failure);
   return to_result(std::move(response));
@@ -141,8 +136,8 @@ absl::StatusOr<std::unique_ptr<Client>> Client::create(const ClientOptions& opti
   }
   const auto identity = Identity::make(options.credentials, options.endpoints);
   if (!identity.ok()) return identity.status();
-  return std::unique_ptr<Client>(new Client(std::make_unique<OrderedCluster>(
-      options.endpoints, *identity, random_seed(), options.are_guesses, options.region)));
+  return std::unique_ptr<Client>(
+      new Client(std::make_unique<OrderedCluster>(options, *identity, random_seed())));
 }
 
 absl::StatusOr<std::unique_ptr<Client>> Client::connect(const std::string& address,
@@ -164,12 +159,12 @@ Result<GetResult> Client::get(absl::string_view key, const ReadOptions& options)
   if (absl::Status status = check_options(options); !status.ok()) return to_failure(status);
   if (absl::Status status = check_key(key); !status.ok()) return to_failure(status);
   if (absl::Status status = check_session(options.session); !status.ok()) return to_failure(status);
-  const v1::GetRequest request = get_request(key, options);
-  v1::GetResponse response;
-  std::optional<Failure> failure =
-      cluster_->get({RequestKind::kRead, options.timeout, options.bucket, key, options.sticky_to},
-                    request, response);
+  Exchange exchange;
+  *exchange.request.mutable_get() = get_request(key, options);
+  std::optional<Failure> failure = cluster_->execute(
+      {RequestKind::kRead, options.timeout, options.bucket, key, options.sticky_to}, exchange);
   if (failure.has_value()) return *std::move(failure);
+  v1::GetResponse& response = *exchange.result.mutable_get();
   note(options.session, response.session());
   return to_result(std::move(response));
 }
@@ -180,7 +175,7 @@ Result<WriteResult> Client::put(absl::string_view key, absl::string_view value,
   if (absl::Status status = check_write(key, value, options.token); !status.ok())
     return to_failure(status);
   if (absl::Status status = check_session(options.session); !status.ok()) return to_failure(status);
-  return write(*cluster_, &v1::KeyValue::Stub::Put, put_request(key, value, options), options);
+  return write(*cluster_, &StreamOperation::mutable_put, put_request(key, value, options), options);
 }
 
 Result<WriteResult> Client::del(absl::string_view key, const WriteOptions& options) {
@@ -188,7 +183,7 @@ Result<WriteResult> Client::del(absl::string_view key, const WriteOptions& optio
   if (absl::Status status = check_write(key, "", options.token); !status.ok())
     return to_failure(status);
   if (absl::Status status = check_session(options.session); !status.ok()) return to_failure(status);
-  return write(*cluster_, &v1::KeyValue::Stub::Delete, delete_request(key, options), options);
+  return write(*cluster_, &StreamOperation::mutable_delete_, delete_request(key, options), options);
 }
 
 Result<WriteResult> Client::add(absl::string_view key, std::int64_t amount,
@@ -196,7 +191,8 @@ Result<WriteResult> Client::add(absl::string_view key, std::int64_t amount,
   if (absl::Status status = check_options(options); !status.ok()) return to_failure(status);
   if (absl::Status status = check_key(key); !status.ok()) return to_failure(status);
   if (absl::Status status = check_session(options.session); !status.ok()) return to_failure(status);
-  return write(*cluster_, &v1::KeyValue::Stub::Update, add_request(key, amount, options), options);
+  return write(*cluster_, &StreamOperation::mutable_update, add_request(key, amount, options),
+               options);
 }
 
 Result<WriteResult> Client::update(absl::string_view key, const Leaf& leaf,
@@ -207,8 +203,8 @@ Result<WriteResult> Client::update(absl::string_view key, const Leaf& leaf,
   if (absl::Status status = check_text("name of a policy", leaf.policy); !status.ok())
     return to_failure(status);
   if (absl::Status status = check_session(options.session); !status.ok()) return to_failure(status);
-  return write(*cluster_, &v1::KeyValue::Stub::Update, update_request(key, leaf, change, options),
-               options);
+  return write(*cluster_, &StreamOperation::mutable_update,
+               update_request(key, leaf, change, options), options);
 }
 
 Result<std::uint64_t> Client::leaves(absl::string_view key, const std::vector<std::string>& path,
@@ -514,7 +510,11 @@ std::optional<Failure> Client::record_backup(std::chrono::milliseconds timeout) 
                         &v1::Backups::Stub::RecordBackup, v1::RecordBackupRequest(), response);
 }
 
-ClientCounters Client::counters() const { return cluster_->counters(); }
+ClientCounters Client::counters() const {
+  ClientCounters counters = cluster_->counters();
+  counters.streamed = cluster_->streamed();
+  return counters;
+}
 
 std::vector<NodeStatus> Client::status(std::chrono::milliseconds timeout) {
   return collect_status(cluster_->nodes(), timeout);

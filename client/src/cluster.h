@@ -18,11 +18,15 @@
 
 #include "client/src/failure.h"
 #include "client/src/node.h"
+#include "client/src/reply.h"
 #include "kv/connect.h"
 #include "kv/types.h"
 #include "kv/v1/kv.pb.h"
 
 namespace kv::client {
+
+class Multiplexer;
+struct Exchange;
 
 // One request of a caller, however often it is sent.
 struct Call {
@@ -32,6 +36,16 @@ struct Call {
   absl::string_view bucket{};
   absl::string_view key{};
   absl::string_view sticky_to{};  // see ReadOptions
+  bool can_share_stream = false;  // It is a single get, put, delete or update.
+};
+
+// The node that one attempt goes to.
+struct Route {
+  std::size_t index = 0;  // The cluster's number for the node.
+  std::shared_ptr<Node> node{};
+  std::shared_ptr<Node::Stubs> stubs{};
+  Clock::time_point sent{};
+  Clock::time_point until{};  // The deadline of the attempt.
 };
 
 class Cluster {
@@ -39,18 +53,27 @@ class Cluster {
   // Sends the request once. The context already has its deadline and login.
   using Attempt = absl::FunctionRef<grpc::Status(Node::Stubs&, grpc::ClientContext&)>;
 
-  Cluster(std::shared_ptr<Identity> identity, std::uint64_t seed)
-      : identity_(std::move(identity)), seed_(seed) {}
-  virtual ~Cluster() = default;
+  Cluster(std::shared_ptr<Identity> identity, std::uint64_t seed, bool unary_only);
+  virtual ~Cluster();
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
   // Nothing: the last attempt succeeded.
-  virtual std::optional<Failure> run(const Call& call, Attempt attempt) = 0;
+  std::optional<Failure> run(const Call& call, Attempt attempt);
 
-  // The same for a get, which may be sent to two nodes at once.
-  virtual std::optional<Failure> get(const Call& call, const v1::GetRequest& request,
-                                     v1::GetResponse& response);
+  // The same for a single operation, which travels on the node's shared stream where possible.
+  std::optional<Failure> execute(Call call, Exchange& exchange);
+
+  // For callers that must not block, and that submit the first attempt to multiplexer() themselves.
+  // begin_attempt() returns nothing unless the best node is connected. Every route that it returns
+  // must be passed to one of the other two: to cancel_attempt() if it was not used.
+  virtual std::optional<Route> begin_attempt(const Call& call) = 0;
+  virtual void cancel_attempt(const Route& /*route*/) {}
+  // Returns nothing after a success. Otherwise the verdict says whether the caller may retry.
+  virtual std::optional<Verdict> end_attempt(const Call& call, const Route& route,
+                                             const Reply& reply) = 0;
+  Multiplexer* multiplexer() const { return multiplexer_.get(); }  // Null with `unary_only`.
+  std::uint64_t streamed() const;                                  // See ClientCounters.
 
   // Where to begin to look for all of them; the most promising first.
   virtual std::vector<std::shared_ptr<Node>> nodes() const = 0;
@@ -75,9 +98,22 @@ class Cluster {
   // A different number each time, for the jitter of one request.
   std::uint64_t next_seed();
 
+ protected:
+  // Sends the request once. A hedged get replaces the route by the one that has answered.
+  using Send = absl::FunctionRef<Reply(Route&)>;
+
+  // Chooses nodes and calls `send`, until an attempt succeeds or no more are allowed.
+  virtual std::optional<Failure> run_attempts(const Call& call, Send send) = 0;
+  // One attempt of execute().
+  virtual Reply send_exchange(const Call& call, Route& route, Exchange& exchange);
+
  private:
   const std::shared_ptr<Identity> identity_;
   std::atomic<std::uint64_t> seed_;
+  const std::unique_ptr<Multiplexer> multiplexer_;
 };
+
+// Runs `attempt` on the route's main connection, with its deadline and the login.
+Reply call_unary(const Route& route, Cluster::Attempt attempt);
 
 }  // namespace kv::client

@@ -54,14 +54,17 @@ void Endpoints::leave(std::size_t index) {
   preferred_.compare_exchange_strong(index, list()->after(index));
 }
 
-void Endpoints::note_answer(std::size_t index, const grpc::ClientContext& context) {
-  if (has_region_) return;
-  const auto& metadata = context.GetServerTrailingMetadata();
-  const auto told = metadata.find("kv-region");
-  if (told == metadata.end()) return;
+bool Endpoints::is_settled() const {
+  if (!has_region_) return true;
+  const std::shared_ptr<const List> known = list();
+  return is_located_ && (known->near.empty() || known->is_near(preferred()));
+}
+
+void Endpoints::note_answer(std::size_t index, const std::string& region) {
+  if (has_region_ || region.empty()) return;
   const std::lock_guard lock(mutex_);
   if (has_region_) return;
-  region_.assign(told->second.data(), told->second.size());
+  region_ = region;
   list_ = std::make_shared<const List>(List{list_->nodes, {index}});
   has_region_ = true;
 }

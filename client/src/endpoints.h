@@ -5,7 +5,6 @@
 #pragma once
 
 #include <absl/status/status.h>
-#include <grpcpp/client_context.h>
 
 #include <atomic>
 #include <cstddef>
@@ -45,8 +44,11 @@ class Endpoints {
   // well again. kInvalidArgument: there is no such region.
   absl::Status prepare(Clock::time_point deadline);
 
-  // After a call that the node has answered.
-  void note_answer(std::size_t index, const grpc::ClientContext& context);
+  // Whether the preferred node is as good a choice without prepare().
+  bool is_settled() const;
+
+  // After a call that the node has answered, naming this region or none.
+  void note_answer(std::size_t index, const std::string& region);
 
  private:
   bool is_time_to_look();

@@ -24,7 +24,9 @@ std::optional<v1::Failure> packed_failure(const grpc::Status& status) {
 Verdict judge_answer(const v1::Failure& message, RequestKind kind) {
   Verdict verdict{.failure = to_failure(message, kind), .answered = true};
   if (verdict.failure.outcome == Outcome::kUnknown) {
-    if (kind == RequestKind::kRepeatableWrite) verdict.next = Next::kBackoff;
+    // The node may have forgotten the request id, so no retry can find out what happened.
+    const bool is_final = verdict.failure.code == absl::StatusCode::kFailedPrecondition;
+    if (kind == RequestKind::kRepeatableWrite && !is_final) verdict.next = Next::kBackoff;
     return verdict;
   }
   // What this node cannot do for want of peers, or with its clock, another may.
@@ -107,6 +109,16 @@ Verdict judge(const grpc::Status& status, RequestKind kind, const std::string& a
   const std::optional<v1::Failure> failure = packed_failure(status);
   return failure.has_value() ? judge_answer(*failure, kind)
                              : judge_transport(status, kind, address);
+}
+
+Verdict judge_reply(const Reply& reply, RequestKind kind, const std::string& address) {
+  // A write that the node never received can be retried as freely as a read.
+  Verdict verdict = judge(reply.status, reply.is_unsent ? RequestKind::kRead : kind, address);
+  if (reply.is_unsent)
+    verdict.failure.message =
+        absl::StrCat(address, " did not receive the request: ", reply.status.error_message());
+  verdict.is_shared_failure = reply.is_shared_failure;
+  return verdict;
 }
 
 }  // namespace kv::client

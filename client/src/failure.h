@@ -10,6 +10,7 @@
 #include <chrono>
 #include <string>
 
+#include "client/src/reply.h"
 #include "kv/types.h"
 #include "kv/v1/kv.pb.h"
 
@@ -34,10 +35,12 @@ struct Verdict {
   bool answered = false;  // a node said so itself
   // The connection broke. It may have died long before, unnoticed: the same node may answer on a new one.
   bool broke_off = false;
+  bool is_shared_failure = false;  // See Reply.
 };
 
 // Precondition: !status.ok(). `address` is where the request was sent, for the message.
 Verdict judge(const grpc::Status& status, RequestKind kind, const std::string& address);
+Verdict judge_reply(const Reply& reply, RequestKind kind, const std::string& address);
 
 // The failure of a request whose latest attempt failed so, when an earlier attempt's outcome was unknown: that the latest was
 // certainly not applied says nothing of the earlier one.

@@ -91,6 +91,10 @@ Node::Stubs::Stubs(std::shared_ptr<grpc::Channel> channel_to_node, std::string l
 
 void Node::Stubs::prepare(grpc::ClientContext& context, Clock::time_point deadline) const {
   context.set_deadline(wall_deadline(deadline));
+  add_login(context);
+}
+
+void Node::Stubs::add_login(grpc::ClientContext& context) const {
   // Not as gRPC's call credentials, which it leaves out on plain connections.
   if (!authorization.empty()) context.AddMetadata("authorization", authorization);
 }
@@ -104,6 +108,17 @@ std::shared_ptr<Node::Stubs> Node::stubs() {
                                      identity_->authorization());
   }
   return stubs_;
+}
+
+std::shared_ptr<Node::Stubs> Node::connected() {
+  const std::lock_guard lock(mutex_);
+  const bool is_ready = stubs_ != nullptr && stubs_->channel->GetState(true) == GRPC_CHANNEL_READY;
+  return is_ready ? stubs_ : nullptr;
+}
+
+std::shared_ptr<Node::Stubs> Node::separate_connection() const {
+  return std::make_shared<Stubs>(open_channel(address_, *identity_, /*lean=*/true),
+                                 identity_->authorization());
 }
 
 void Node::drop(const std::shared_ptr<Stubs>& unanswered) {

@@ -33,6 +33,7 @@ class Node {
 
     // Gives a call what each one needs: its deadline, and the login.
     void prepare(grpc::ClientContext& context, Clock::time_point deadline) const;
+    void add_login(grpc::ClientContext& context) const;
 
     std::string authorization;
     std::shared_ptr<grpc::Channel> channel;
@@ -59,6 +60,13 @@ class Node {
   // A request sent on the stubs right after may still meet a broken connection.
   absl::StatusOr<std::shared_ptr<Stubs>> connect(Clock::time_point deadline,
                                                  const std::stop_token& stop = {});
+
+  // Returns the connection if it is ready, and null otherwise. Never waits.
+  std::shared_ptr<Stubs> connected();
+
+  // Returns a new, lean channel that shares no connection with others. Its first call connects it.
+  // Precondition: connect() has succeeded, which checks that the password may go to this address.
+  std::shared_ptr<Stubs> separate_connection() const;
 
   // The message of a failed connect(), with what TLS has to do with it. Finding that out may take half of the time that is left, so try
   // other nodes first.

@@ -24,25 +24,23 @@ class OrderedCluster::Request {
         backoff_(cluster.next_seed()),
         turns_(list_->nodes.size(), kTurns) {}
 
-  std::optional<Failure> run(Attempt attempt) {
+  std::optional<Failure> run(Send send) {
     while (true) {
       const absl::StatusOr<std::shared_ptr<Node::Stubs>> stubs = node().connect(connect_deadline());
       if (!stubs.ok()) {
         if (!leave_node(stubs.status(), false)) return overall(passed_over());
         continue;
       }
-      grpc::ClientContext context;
-      (*stubs)->prepare(context, deadline_);
-      const grpc::Status status = attempt(**stubs, context);
-      if (status.ok()) {
-        cluster_.endpoints_.note_answer(index_, context);
+      Route route{index_, list_->nodes[index_], *stubs, Clock::now(), deadline_};
+      const Reply reply = send(route);
+      cluster_.endpoints_.note_answer(index_, reply.region);
+      if (reply.status.ok()) {
         prefer(index_);
         return std::nullopt;
       }
-      Verdict verdict = judge(status, kind_, node().address());
-      if (verdict.answered) cluster_.endpoints_.note_answer(index_, context);
+      Verdict verdict = judge_reply(reply, kind_, node().address());
       if (verdict.answered && list_->is_near(index_)) home_ = index_;
-      if (!verdict.answered) node().drop(*stubs);
+      if (!verdict.answered && !reply.is_node_alive) node().drop(*stubs);
       const bool is_unknown = verdict.failure.outcome == Outcome::kUnknown;
       if (is_unknown && (!unknown_.has_value() || verdict.failure.dot.has_value()))
         unknown_ = verdict.failure;
@@ -154,15 +152,37 @@ class OrderedCluster::Request {
   std::vector<int> turns_;  // left to each endpoint until the next pause
 };
 
-OrderedCluster::OrderedCluster(const std::vector<std::string>& addresses,
-                               const std::shared_ptr<Identity>& identity, std::uint64_t seed,
-                               bool are_guesses, std::string region)
-    : Cluster(identity, seed), endpoints_(addresses, identity, are_guesses, std::move(region)) {}
+OrderedCluster::OrderedCluster(const ClientOptions& options,
+                               const std::shared_ptr<Identity>& identity, std::uint64_t seed)
+    : Cluster(identity, seed, options.unary_only),
+      endpoints_(options.endpoints, identity, options.are_guesses, options.region) {}
 
-std::optional<Failure> OrderedCluster::run(const Call& call, Attempt attempt) {
+std::optional<Route> OrderedCluster::begin_attempt(const Call& call) {
+  if (!endpoints_.is_settled()) return std::nullopt;
+  Route route{.index = preferred(), .sent = Clock::now()};
+  route.node = endpoints_.list()->nodes[route.index];
+  route.stubs = route.node->connected();
+  route.until = route.sent + call.timeout;
+  if (route.stubs == nullptr) return std::nullopt;
+  return route;
+}
+
+std::optional<Verdict> OrderedCluster::end_attempt(const Call& call, const Route& route,
+                                                   const Reply& reply) {
+  endpoints_.note_answer(route.index, reply.region);
+  if (reply.status.ok()) return std::nullopt;
+  Verdict verdict = judge_reply(reply, call.kind, route.node->address());
+  if (!verdict.answered && !reply.is_node_alive) {
+    route.node->drop(route.stubs);
+    leave(route.index);
+  }
+  return verdict;
+}
+
+std::optional<Failure> OrderedCluster::run_attempts(const Call& call, Send send) {
   const Clock::time_point deadline = Clock::now() + call.timeout;
   if (absl::Status status = endpoints_.prepare(deadline); !status.ok()) return to_failure(status);
-  return Request(*this, call.kind, deadline).run(attempt);
+  return Request(*this, call.kind, deadline).run(send);
 }
 
 }  // namespace kv::client

@@ -9,17 +9,19 @@
 
 #include "client/src/cluster.h"
 #include "client/src/endpoints.h"
+#include "kv/client.h"
 
 namespace kv::client {
 
 class OrderedCluster final : public Cluster {
  public:
-  // Precondition: `addresses` is not empty, and check_address() accepts each.
-  OrderedCluster(const std::vector<std::string>& addresses,
-                 const std::shared_ptr<Identity>& identity, std::uint64_t seed,
-                 bool are_guesses = false, std::string region = "");
+  // Precondition: there are endpoints, and check_address() accepts each.
+  OrderedCluster(const ClientOptions& options, const std::shared_ptr<Identity>& identity,
+                 std::uint64_t seed);
 
-  std::optional<Failure> run(const Call& call, Attempt attempt) override;
+  std::optional<Route> begin_attempt(const Call& call) override;
+  std::optional<Verdict> end_attempt(const Call& call, const Route& route,
+                                     const Reply& reply) override;
   std::vector<std::shared_ptr<Node>> nodes() const override { return endpoints_.list()->nodes; }
   absl::Status find_region(std::chrono::milliseconds timeout) override {
     return endpoints_.prepare(Clock::now() + timeout);
@@ -30,6 +32,8 @@ class OrderedCluster final : public Cluster {
 
  private:
   class Request;
+
+  std::optional<Failure> run_attempts(const Call& call, Send send) override;
 
   Endpoints endpoints_;
 };

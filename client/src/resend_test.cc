@@ -54,6 +54,17 @@ TEST(RequestIds, SendsAWriteWithARequestIdAgainWhenItsConnectionBroke) {
   EXPECT_EQ(second.last_put().request_id(), "once");
 }
 
+TEST(RequestIds, AnIdThatMayHaveBeenForgottenIsNotRetried) {
+  FakeNode node;
+  node.set_hook(
+      answer_first(packed(failure(grpc::FAILED_PRECONDITION, "forgotten", v1::Failure::UNKNOWN))));
+  const Result<WriteResult> put =
+      client_of({node.address()})->put("key", "v", {.timeout = kPatience, .request_id = "once"});
+  ASSERT_FALSE(put.ok());
+  EXPECT_EQ(put.failure().outcome, Outcome::kUnknown);
+  EXPECT_EQ(node.calls("Put"), 1);
+}
+
 TEST(RequestIds, SendsAWriteWithARequestIdAgainWhenItsOutcomeIsUnknown) {
   const auto store = std::make_shared<FakeStore>();
   FakeNode first(store), second(store);

@@ -1,26 +1,61 @@
 #include "client/src/single.h"
 
-#include <string>
+#include "client/src/messages.h"
 
 namespace kv::client {
+namespace {
 
-OperationResult send_single(Client& client, const Operation& operation,
-                            const BatchOptions& options) {
-  const std::string& bucket = operation.bucket.empty() ? options.bucket : operation.bucket;
+template <typename Options>
+Options options_of(const Operation& operation, const BatchOptions& batch,
+                   const SingleOptions& single) {
+  return {.bucket = operation.bucket.empty() ? batch.bucket : operation.bucket,
+          .level = batch.level,
+          .timeout = batch.timeout,
+          .session = single.session,
+          .sticky_to = single.sticky_to};
+}
+
+WriteOptions write_options_of(const Operation& operation, const BatchOptions& batch,
+                              const SingleOptions& single) {
+  auto options = options_of<WriteOptions>(operation, batch, single);
+  options.token = operation.token;
+  options.durability = batch.durability;
+  options.condition = operation.condition;
+  options.ttl = operation.ttl;
+  options.expires_ms = operation.expires_ms;
+  options.request_id = operation.request_id;
+  options.first_attempt = operation.first_attempt;
+  return options;
+}
+
+}  // namespace
+
+v1::MultiplexRequest::Operation stream_request(const Operation& operation,
+                                               const BatchOptions& options,
+                                               const SingleOptions& single) {
+  v1::MultiplexRequest::Operation request;
   if (operation.kind == Operation::Kind::kGet) {
-    return as_operation(client.get(
-        operation.key, {.bucket = bucket, .level = options.level, .timeout = options.timeout}));
+    *request.mutable_get() =
+        get_request(operation.key, options_of<ReadOptions>(operation, options, single));
+    return request;
   }
-  const WriteOptions write{.bucket = bucket,
-                           .level = options.level,
-                           .timeout = options.timeout,
-                           .token = operation.token,
-                           .durability = options.durability,
-                           .condition = operation.condition,
-                           .ttl = operation.ttl,
-                           .expires_ms = operation.expires_ms,
-                           .request_id = operation.request_id,
-                           .first_attempt = operation.first_attempt};
+  const WriteOptions write = write_options_of(operation, options, single);
+  if (operation.kind == Operation::Kind::kDelete)
+    *request.mutable_delete_() = delete_request(operation.key, write);
+  else if (operation.kind == Operation::Kind::kUpdate)
+    *request.mutable_update() =
+        update_request(operation.key, operation.leaf, operation.change, write);
+  else
+    *request.mutable_put() = put_request(operation.key, operation.value, write);
+  return request;
+}
+
+OperationResult send_single(Client& client, const Operation& operation, const BatchOptions& options,
+                            const SingleOptions& single) {
+  if (operation.kind == Operation::Kind::kGet)
+    return as_operation(
+        client.get(operation.key, options_of<ReadOptions>(operation, options, single)));
+  const WriteOptions write = write_options_of(operation, options, single);
   if (operation.kind == Operation::Kind::kDelete)
     return as_operation(client.del(operation.key, write));
   if (operation.kind == Operation::Kind::kUpdate)

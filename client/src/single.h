@@ -1,11 +1,13 @@
 // One operation of a batch as a request of its own: a value at its limit does not fit into a batch with its key.
 #pragma once
 
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "kv/client.h"
 #include "kv/types.h"
+#include "kv/v1/kv.pb.h"
 
 namespace kv::client {
 
@@ -15,8 +17,19 @@ OperationResult as_operation(Result<T> result) {
   return OperationAnswer(std::move(result).value());
 }
 
-OperationResult send_single(Client& client, const Operation& operation,
-                            const BatchOptions& options);
+// The options that an operation can have only outside a batch.
+struct SingleOptions {
+  Session* session = nullptr;
+  std::string sticky_to{};
+};
+
+OperationResult send_single(Client& client, const Operation& operation, const BatchOptions& options,
+                            const SingleOptions& single = {});
+
+// The request that send_single() would put on a stream.
+v1::MultiplexRequest::Operation stream_request(const Operation& operation,
+                                               const BatchOptions& options,
+                                               const SingleOptions& single);
 
 // All of them: as a batch, or so if there is one.
 Result<std::vector<OperationResult>> send_all(Client& client,

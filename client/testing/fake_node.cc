@@ -166,6 +166,11 @@ class FakeNode::KeyValue : public v1::KeyValue::Service {
     return grpc::Status::OK;
   }
 
+  grpc::Status Multiplex(grpc::ServerContext* context, Stream* stream) override {
+    const MultiplexHook hook = node_.get(node_.multiplex_hook_);
+    return hook ? hook(*context, *stream) : grpc::Status(grpc::UNIMPLEMENTED, "");
+  }
+
   grpc::Status Scan(grpc::ServerContext* context, const v1::ScanRequest* request,
                     grpc::ServerWriter<v1::ScanResponse>* writer) override {
     remember(node_.last_scan_, *request);

@@ -71,6 +71,10 @@ class FakeNode {
   using WatchHook = std::function<grpc::Status(const v1::WatchRequest& request,
                                                grpc::ServerWriter<v1::WatchResponse>& writer)>;
 
+  // Serves a shared stream. Without one, the node answers UNIMPLEMENTED, like an older version.
+  using Stream = grpc::ServerReaderWriter<v1::MultiplexResponse, v1::MultiplexRequest>;
+  using MultiplexHook = std::function<grpc::Status(grpc::ServerContext& context, Stream& stream)>;
+
   explicit FakeNode(std::shared_ptr<FakeStore> store = std::make_shared<FakeStore>(),
                     const std::string& listen = "127.0.0.1:0");
   ~FakeNode();
@@ -82,6 +86,7 @@ class FakeNode {
   void set_operation_hook(OperationHook hook) { set(operation_hook_, std::move(hook)); }
   void set_page_hook(PageHook hook) { set(page_hook_, std::move(hook)); }
   void set_watch_hook(WatchHook hook) { set(watch_hook_, std::move(hook)); }
+  void set_multiplex_hook(MultiplexHook hook) { set(multiplex_hook_, std::move(hook)); }
   // What it says when it is asked how it is; at first, that it is well.
   void set_well(bool is_well);
   void set_region(std::string region) { set(region_, std::move(region)); }  // that its answers name
@@ -137,6 +142,7 @@ class FakeNode {
   OperationHook operation_hook_;
   PageHook page_hook_;
   WatchHook watch_hook_;
+  MultiplexHook multiplex_hook_;
   int page_entries_ = 2;
   std::string expired_before_;
   std::string region_;

@@ -229,7 +229,7 @@ Flag Flags::first_attempt(WriteFlags& write) {
     return absl::InvalidArgumentError("--first-attempt needs --request-id");
   });
   return on("--first-attempt", write.first_attempt,
-            "That id has never been sent; a strict key that is written often must be told");
+            "That id has never been sent, which saves a round trip");
 }
 
 Flag Flags::durability(client::Durability& target, Description description) {

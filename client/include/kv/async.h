@@ -4,9 +4,9 @@
 //   std::future<Result<GetResult>> ada = async.get("user:1");
 //   async.put("user:2", "Bo", {}, [](Result<WriteResult> written) { ... });
 //
-// A call is sent at once if nothing else is under way. What comes while requests are under way gathers, and goes together in the next one:
-// so a busy caller needs a fraction of the requests, and an idle one waits for nobody. Calls with a session, a condition or a text to stick
-// to go alone. Calls may overtake each other: wait for the answer of a write before the next one of the same key.
+// Calls travel on the client's shared streams, where a slow one delays no other. Retries, large values and calls for which no stream is
+// ready go as unary requests instead; those that gather while such requests are in flight go together in the next one.
+// Calls may overtake each other: wait for the answer of a write before the next one of the same key.
 //
 // Each call gets one answer, at its timeout at the latest. Thread-safety: calls from any thread, also from functions that get answers;
 // those run on threads of the library, several at once, and should not block. The client must outlive it. The destructor waits for all
@@ -27,7 +27,7 @@
 namespace kv::client {
 
 struct AsyncOptions {
-  std::size_t requests = 4;  // under way at once, 1 to 64
+  std::size_t requests = 4;  // unary requests in flight at once, 1 to 64
   std::size_t max_calls =
       10'000;  // that wait for their answers; more are refused with kResourceExhausted
 };
@@ -57,7 +57,6 @@ class Async {
 
  private:
   class Impl;
-  Client& client_;
   std::unique_ptr<Impl> impl_;
 };
 

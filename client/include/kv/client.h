@@ -11,6 +11,10 @@
 // destructor, which must not run while another call does. Calls block the thread that makes them,
 // at most for the timeout given. For many batches at once see kv/batch_pipeline.h.
 //
+// The gets, puts, deletes and updates of all threads share one stream to each node, so share a client
+// between threads. Each operation keeps its own timeout and outcome. Values above 64 KiB, and nodes
+// or proxies without such streams, are served by unary calls.
+//
 // Endpoints are tried in the order given, from the one that answered last. What happens when one fails:
 //   it cannot be connected to       nothing was sent: the next one is tried, with a share of the time that is left
 //   the connection breaks after     a read is sent to the next one, and at last once more to this one on a new connection;
@@ -60,10 +64,10 @@ struct ClientOptions {
   // Its nodes are tried first, also those that are not among `endpoints`. Empty: that of the first node that answers. Requests fail with
   // kInvalidArgument if the cluster has only other regions.
   std::string region{};
+  // Never open a shared stream: for proxies that must see or balance each call.
+  bool unary_only = false;
 };
 
-class BatchPipeline;
-class Cache;
 class Cluster;  // the library's own
 
 class Client {
@@ -234,12 +238,14 @@ class Client {
   // then by address.
   std::vector<NodeStatus> status(std::chrono::milliseconds timeout = kDefaultTimeout);
 
-  // What a client that was made by connect() has done so far, and thinks of the nodes.
+  // What a client that was made by connect() has done so far, and thinks of the nodes. One
+  // that was made by create() counts only `streamed`.
   ClientCounters counters() const;
 
+  // For the other classes of the library. The type is opaque to programs.
+  Cluster& transport() const { return *cluster_; }
+
  private:
-  friend class BatchPipeline;
-  friend class Cache;
   explicit Client(std::unique_ptr<Cluster> cluster);
 
   std::unique_ptr<Cluster> cluster_;

@@ -6,11 +6,13 @@
 // Regions          Requests stay in one region. One goes to another region only if no node there is well, or all have failed to serve it.
 //                  Later requests return as soon as one is well. Hedges stay in the region.
 // Balancing        Among the key's nodes that are well, as Balancing says. A node is well while the standard health service says so and
-//                  requests get answers.
+//                  requests get answers. With the default, concurrent operations gather at one node while it answers promptly, because
+//                  they then share the messages of its stream.
 // Repetition       What failed is sent again, to another node, after exponentially growing pauses with full jitter: reads, and writes too,
 //                  since each write gets a request id, by which it counts once however often it arrives. Only a share of all requests may
 //                  be repetitions: so an overloaded cluster is not kept down by those that try again.
 //                  If a node names a time to wait, as for a user's limit, the request is sent again after it, beside that share.
+//                  A broken stream counts as one repetition and one failure, however many operations it carried.
 // Circuit breaker  A node that fails so many times in a row gets no more requests for a while, unless the health service says earlier that
 //                  it is well; then a few are tried. If no node takes any, a request fails at once. That a node did not answer within less
 //                  than half a second counts only if it does not answer the health service either.
@@ -64,6 +66,8 @@ struct ConnectOptions {
   // Where this client is. Empty: in that of the first node that answers. connect() fails with kInvalidArgument if the cluster has only
   // other regions.
   std::string region{};
+  // Never open a shared stream: for proxies that must see or balance each call.
+  bool unary_only = false;
 };
 
 struct ClientCounters {
@@ -86,6 +90,8 @@ struct ClientCounters {
     std::uint64_t failures = 0;  // without an answer
   };
   std::vector<Node> nodes{};
+
+  std::uint64_t streamed = 0;  // attempts that used a shared stream instead of a unary call
 };
 
 }  // namespace kv::client

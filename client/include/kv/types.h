@@ -58,7 +58,8 @@ struct Failure {
   // kInvalidArgument     a field is malformed or over its limit
   // kNotFound            the bucket does not exist
   // kAlreadyExists       the first write won, or a bucket of that name has another policy
-  // kFailedPrecondition  the key has too many siblings
+  // kFailedPrecondition  the key has too many siblings; or, with Outcome::kUnknown, a strict key may
+  //                      have forgotten the request id, and a retry cannot help
   // kOutOfRange          a counter would leave its range; or a watch's token is too old
   // kUnavailable         too few replicas are alive, or their clocks are off; or (with `reached`
   //                      false) no endpoint could be reached

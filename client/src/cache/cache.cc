@@ -340,7 +340,7 @@ class Cache::Impl {
 absl::StatusOr<std::unique_ptr<Cache>> Cache::make(Client& client, const CacheOptions& options) {
   if (absl::Status status = check(options); !status.ok()) return status;
   return std::unique_ptr<Cache>(
-      new Cache(std::make_unique<Impl>(client, *client.cluster_, options)));
+      new Cache(std::make_unique<Impl>(client, client.transport(), options)));
 }
 
 Cache::Cache(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

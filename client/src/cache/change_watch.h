@@ -30,7 +30,8 @@ class ChangeWatch {
 
  private:
   struct OfNode {
-    explicit OfNode(const Node& node) : cluster({node.address()}, node.identity(), 1) {}
+    explicit OfNode(const Node& node)
+        : cluster({.endpoints = {node.address()}}, node.identity(), 1) {}
     OrderedCluster cluster;
     std::promise<void> tried;  // to begin
     std::jthread thread;       // ends first

@@ -25,6 +25,7 @@ Course::Then Course::after(std::size_t node, Verdict verdict, Time now) {
     unknown_ = verdict.failure;
   latest_ = std::move(verdict.failure);
   is_paid_ = latest_->retry_after.count() > 0;  // the node has said when it wants it again
+  is_paid_ |= verdict.is_shared_failure;
   tried_.push_back(node);
   // It was given a part of the time only, and may reach fewer replicas than another.
   const bool was_late = latest_->code == absl::StatusCode::kDeadlineExceeded;

@@ -32,8 +32,9 @@ class Course {
   absl::Span<const std::size_t> tried() const { return tried_; }
 
   // Until when one attempt may take: what can be sent again leaves half of the time to another node, should this one hang.
-  Time attempt_until(Time now) const {
-    return kind_ == RequestKind::kWrite ? deadline_ : now + (deadline_ - now) / 2;
+  Time attempt_until(Time now) const { return now + attempt_time(kind_, deadline_ - now); }
+  static Time::duration attempt_time(RequestKind kind, Time::duration left) {
+    return kind == RequestKind::kWrite ? left : left / 2;
   }
 
   // Nothing was sent there; another node may be asked at once.

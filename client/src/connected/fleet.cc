@@ -4,6 +4,7 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <limits>
 
 namespace kv::client {
 namespace {
@@ -54,7 +55,7 @@ Fleet::Rank Fleet::rank(const Place& place, bool is_preferred, Time now) const {
 
 std::optional<Fleet::Name> Fleet::take(absl::Span<const Name> preferred,
                                        absl::Span<const Name> tried, std::string_view sticky_to,
-                                       Time now) {
+                                       Time now, bool shares_stream) {
   Rank best = Rank::kNone;
   const auto consider = [&](Name name, bool is_preferred) {
     if (contains(tried, name)) return;
@@ -78,10 +79,37 @@ std::optional<Fleet::Name> Fleet::take(absl::Span<const Name> preferred,
     for (Name name = 0; name < places_.size(); ++name)
       if (!contains(preferred, name)) consider(name, false);
   if (candidates_.empty()) return std::nullopt;
-  const Name chosen = names_[balancer_.choose(candidates_, sticky_to)];
+  const std::optional<Name> busiest =
+      shares_stream && may_gather_ ? busiest_prompt_candidate(now) : std::nullopt;
+  const Name chosen =
+      busiest.has_value() ? *busiest : names_[balancer_.choose(candidates_, sticky_to)];
   places_[chosen].breaker.take(now);
   Balancer::begin(places_[chosen].balance);
   return chosen;
+}
+
+std::optional<Fleet::Name> Fleet::busiest_prompt_candidate(Time now) const {
+  constexpr std::uint32_t kFullMessage = 128;
+  constexpr milliseconds kHeardWithin{10};
+  constexpr double kQueueingUs = 2000;  // What the calls may add to each other's latency.
+  double fastest_us = std::numeric_limits<double>::infinity();
+  for (const Balancer::Endpoint* candidate : candidates_) {
+    if (candidate->latency_us > 0)
+      fastest_us = std::min(fastest_us, candidate->latency_us);
+    else if (candidate->under_way == 0)
+      return std::nullopt;  // Let the balancer measure it.
+  }
+  std::optional<Name> busiest;
+  std::uint32_t most = 0;
+  for (const Name name : names_) {
+    const Balancer::Endpoint& load = places_[name].balance;
+    const bool is_prompt = now - places_[name].heard <= kHeardWithin &&
+                           load.latency_us <= 2 * fastest_us + kQueueingUs;
+    if (!is_prompt || load.under_way <= most || load.under_way >= kFullMessage) continue;
+    busiest = name;
+    most = load.under_way;
+  }
+  return busiest;
 }
 
 void Fleet::end(Name name, End how, std::chrono::microseconds took, Time now) {

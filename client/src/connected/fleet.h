@@ -33,7 +33,9 @@ class Fleet {
   };
 
   Fleet(const ConnectOptions& options, std::uint64_t seed)
-      : breaker_(options.breaker), balancer_(options.balancing, seed) {}
+      : breaker_(options.breaker),
+        may_gather_(options.balancing == Balancing::kPowerOfTwo),
+        balancer_(options.balancing, seed) {}
 
   // Nobody calls it before it has been found to be well, or is trusted.
   Name add(const Node& node);
@@ -48,8 +50,9 @@ class Fleet {
 
   // Who gets the next call: one of `preferred`, else of the others, that is well, first in the client's region; then one that may be.
   // None: all have been tried or are left alone. end() must follow.
+  // A call that `shares_stream` prefers a node that has calls in flight, to share messages with them.
   std::optional<Name> take(absl::Span<const Name> preferred, absl::Span<const Name> tried,
-                           std::string_view sticky_to, Time now);
+                           std::string_view sticky_to, Time now, bool shares_stream = false);
 
   enum class End : std::uint8_t {
     kAnswered,
@@ -105,12 +108,15 @@ class Fleet {
 
   bool is_far(const Place& place) const;
   Rank rank(const Place& place, bool is_preferred, Time now) const;
+  // The candidate with the most calls in flight, among those that answer promptly and have room.
+  std::optional<Name> busiest_prompt_candidate(Time now) const;
   static std::string name_of(const Place& place);
   void set_well(Place& place, bool is_well);
   void note_silence(Place& place, Time now);
   void tell(const Place& place, std::string_view what);
 
   const BreakerOptions breaker_;
+  const bool may_gather_;  // The other ways of balancing promise a particular distribution.
   Balancer balancer_;
   std::string home_;
   std::deque<Place> places_;  // by name

@@ -168,5 +168,19 @@ TEST_F(FleetTest, WhoHasLeftGetsNothing) {
   EXPECT_EQ(fleet_.nodes(now_).size(), 3U);
 }
 
+TEST(FleetGathering, StreamedCallsStayWithANodeWhileItAnswers) {
+  const Fleet::Time now{milliseconds(1'000'000)};
+  Fleet fleet({}, 1);
+  for (const char* id : {"n1", "n2", "n3"}) {
+    const Fleet::Name name = fleet.add({.id = id, .address = id});
+    fleet.note_health(name, true, now);
+    fleet.end(*fleet.take({name}, {}, "", now), End::kAnswered, microseconds(100), now);
+  }
+  const auto first = fleet.take({}, {}, "", now, true);
+  for (int i = 0; i < 31; ++i) EXPECT_EQ(fleet.take({}, {}, "", now, true), first);
+  EXPECT_NE(fleet.take({}, {}, "", now, false), first);
+  EXPECT_NE(fleet.take({}, {}, "", now + milliseconds(50), true), first);
+}
+
 }  // namespace
 }  // namespace kv::client

@@ -34,7 +34,7 @@ HedgedGet::Answer HedgedGet::run(const std::shared_ptr<Node::Stubs>& first,
   Sent one(first, *this);
   const auto answer = [&](Sent& sent, bool is_second) {
     response = std::move(sent.response);
-    return Answer{std::move(sent.status), is_second};
+    return Answer{{.status = std::move(sent.status)}, is_second};
   };
   void* tag = nullptr;
   bool ok = false;
@@ -53,6 +53,23 @@ HedgedGet::Answer HedgedGet::run(const std::shared_ptr<Node::Stubs>& first,
   next();
   if (!winner->status.ok() && loser->status.ok()) std::swap(winner, loser);
   return answer(*winner, winner == &two);
+}
+
+HedgedGet::Answer hedge_streamed_get(BlockingAttempt& first, Exchange& exchange,
+                                     Clock::time_point late_at,
+                                     const std::function<std::shared_ptr<Node::Stubs>()>& second) {
+  const bool is_late = late_at < exchange.deadline && !first.wait_until(late_at);
+  const std::shared_ptr<Node::Stubs> other = is_late ? second() : nullptr;
+  if (other == nullptr) return {.reply = first.finish()};
+  const auto context = std::make_shared<grpc::ClientContext>();
+  other->prepare(*context, exchange.deadline);
+  first.cancel_on_success(context);
+  v1::GetResponse response;
+  if (!other->key_value->Get(context.get(), exchange.request.get(), &response).ok())
+    return {.reply = first.finish()};
+  first.abandon();
+  *exchange.result.mutable_get() = std::move(response);
+  return {.is_second = true};
 }
 
 }  // namespace kv::client

@@ -9,10 +9,13 @@
 #include <optional>
 
 #include "client/src/node.h"
+#include "client/src/reply.h"
+#include "client/src/stream/blocking_attempt.h"
 #include "kv/v1/kv.pb.h"
 
 namespace kv::client {
 
+// Makes both attempts as unary calls.
 class HedgedGet {
  public:
   // `queue` has no other use meanwhile, and nothing left in it afterwards.
@@ -20,7 +23,7 @@ class HedgedGet {
       : queue_(queue), request_(request), until_(until) {}
 
   struct Answer {
-    grpc::Status status{};
+    Reply reply{};
     bool is_second = false;
   };
   // `second`: asked for once the first is late, at `late_at`; null: there is none. The other's answer, if it was asked too, is not waited
@@ -38,5 +41,11 @@ class HedgedGet {
   const v1::GetRequest& request_;
   const Clock::time_point until_;
 };
+
+// Like HedgedGet::run(), for a first attempt that is on a stream. The hedge is a unary call, because
+// the second node may have no open stream. The answer is left in `exchange`.
+HedgedGet::Answer hedge_streamed_get(BlockingAttempt& first, Exchange& exchange,
+                                     Clock::time_point late_at,
+                                     const std::function<std::shared_ptr<Node::Stubs>()>& second);
 
 }  // namespace kv::client

@@ -10,6 +10,7 @@
 #include "client/src/connected/health.h"
 #include "client/src/connected/hedged_get.h"
 #include "client/src/regions.h"
+#include "client/src/stream/blocking_attempt.h"
 #include "kv/limits.h"
 
 namespace kv::client {
@@ -77,7 +78,7 @@ absl::StatusOr<std::unique_ptr<Router>> Router::connect(const std::vector<std::s
 
 Router::Router(const std::vector<std::string>& addresses, const ConnectOptions& options,
                const std::shared_ptr<Identity>& identity, std::uint64_t seed)
-    : Cluster(identity, seed),
+    : Cluster(identity, seed, options.unary_only),
       addresses_(addresses),
       options_(options),
       name_(next_seed() * 0xff51afd7ed558ccd),
@@ -101,26 +102,27 @@ Router::~Router() {
 
 // ---- Requests ---------------------------------------------------------------------------------------------------------
 
-std::optional<Router::Taken> Router::take(const Call& call, absl::Span<const std::size_t> tried) {
+std::optional<Route> Router::take(const Call& call, absl::Span<const std::size_t> tried) {
   const std::lock_guard lock(mutex_);
   const absl::Span<const std::size_t> holders =
       places_->of(call.bucket.empty() ? "default" : call.bucket, call.key);
   const std::string_view sticky_to(call.sticky_to.data(), call.sticky_to.size());
   const Clock::time_point now = Clock::now();
-  const std::optional<Fleet::Name> name = fleet_.take(holders, tried, sticky_to, now);
+  const std::optional<Fleet::Name> name =
+      fleet_.take(holders, tried, sticky_to, now, call.can_share_stream && streamed() > 0);
   if (!name.has_value()) return std::nullopt;
-  return Taken{.name = *name, .node = nodes_[*name], .sent = now};
+  return Route{.index = *name, .node = nodes_[*name], .sent = now};
 }
 
-void Router::end(const Taken& taken, Fleet::End how) {
+void Router::end(const Route& taken, Fleet::End how) {
   const Clock::time_point now = Clock::now();
   const std::lock_guard lock(mutex_);
-  fleet_.end(taken.name, how, duration_cast<microseconds>(now - taken.sent), now);
+  fleet_.end(taken.index, how, duration_cast<microseconds>(now - taken.sent), now);
 }
 
-bool Router::leaves_region(const Taken& from, const Taken& to) const {
+bool Router::leaves_region(const Route& from, const Route& to) const {
   const std::lock_guard lock(mutex_);
-  return fleet_.is_far(to.name) && !fleet_.is_far(from.name);
+  return fleet_.is_far(to.index) && !fleet_.is_far(from.index);
 }
 
 Failure Router::refuse() {
@@ -131,7 +133,7 @@ Failure Router::refuse() {
           .reached = false};
 }
 
-std::optional<Failure> Router::run_course(const Call& call, Send send) {
+std::optional<Failure> Router::run_attempts(const Call& call, Send send) {
   Course course(call.kind, Clock::now(), call.timeout, next_seed());
   const auto fail = [&](Failure failure) {
     const std::lock_guard lock(mutex_);
@@ -144,7 +146,7 @@ std::optional<Failure> Router::run_course(const Call& call, Send send) {
     repetitions_.called();
   }
   for (bool is_first = true; true;) {
-    std::optional<Taken> taken = take(call, course.tried());
+    std::optional<Route> taken = take(call, course.tried());
     if (!taken.has_value()) {
       if (course.tried().empty()) return fail(is_first ? refuse() : course.failure());
       const auto until = course.pause(Clock::now());
@@ -157,7 +159,7 @@ std::optional<Failure> Router::run_course(const Call& call, Send send) {
     if (!stubs.ok()) {
       const bool is_late = stubs.status().code() == absl::StatusCode::kDeadlineExceeded;
       end(*taken, is_late ? Fleet::End::kLate : Fleet::End::kSilent);
-      course.could_not_connect(taken->name, std::string(stubs.status().message()));
+      course.could_not_connect(taken->index, std::string(stubs.status().message()));
       if (Clock::now() >= course.deadline()) return fail(course.failure());
       continue;
     }
@@ -167,31 +169,21 @@ std::optional<Failure> Router::run_course(const Call& call, Send send) {
       ++(may_send ? counters_.repetitions : counters_.held_back);
       if (!may_send) {
         ++counters_.failures;
-        fleet_.end(taken->name, Fleet::End::kUnused, microseconds(0), now);
+        fleet_.end(taken->index, Fleet::End::kUnused, microseconds(0), now);
         return course.failure();
       }
     }
     is_first = false;
     taken->stubs = *std::move(stubs);
     taken->sent = Clock::now();
-    const grpc::Status status = send(*taken, course.attempt_until(taken->sent));
-    if (status.ok()) {
+    taken->until = course.attempt_until(taken->sent);
+    const Reply reply = send(*taken);
+    if (reply.status.ok()) {
       end(*taken, Fleet::End::kAnswered);
       return std::nullopt;
     }
-    Verdict verdict = judge(status, call.kind, taken->node->address());
-    const bool is_late = status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
-    end(*taken, verdict.answered ? Fleet::End::kAnswered
-                : is_late        ? Fleet::End::kLate
-                                 : Fleet::End::kSilent);
-    if (!verdict.answered) taken->node->drop(taken->stubs);
-    const bool lacks_peers = verdict.failure.code == absl::StatusCode::kUnavailable ||
-                             verdict.failure.code == absl::StatusCode::kDeadlineExceeded;
-    if (verdict.answered && lacks_peers) {
-      const std::lock_guard lock(mutex_);
-      fleet_.avoid(taken->name, Clock::now() + kAvoidedFor);
-    }
-    const Course::Then then = course.after(taken->name, std::move(verdict), Clock::now());
+    Verdict verdict = note_failure(call, *taken, reply);
+    const Course::Then then = course.after(taken->index, std::move(verdict), Clock::now());
     if (then == Course::Then::kEnd) return fail(course.failure());
     if (then == Course::Then::kElsewhere) continue;
     const auto until = course.pause(Clock::now());
@@ -200,24 +192,87 @@ std::optional<Failure> Router::run_course(const Call& call, Send send) {
   }
 }
 
-std::optional<Failure> Router::run(const Call& call, Attempt attempt) {
-  return run_course(call, [&](Taken& taken, Clock::time_point until) {
-    grpc::ClientContext context;
-    taken.stubs->prepare(context, until);
-    return attempt(*taken.stubs, context);
-  });
+Verdict Router::note_failure(const Call& call, const Route& taken, const Reply& reply) {
+  Verdict verdict = judge_reply(reply, call.kind, taken.node->address());
+  if (options_.repetitions == 0) verdict.is_shared_failure = false;  // No retry is free then.
+  const bool is_late = reply.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
+  end(taken, verdict.answered          ? Fleet::End::kAnswered
+             : reply.is_node_alive     ? Fleet::End::kOutrun
+             : is_late                 ? Fleet::End::kLate
+             : reply.is_shared_failure ? Fleet::End::kUnused
+                                       : Fleet::End::kSilent);
+  if (!verdict.answered && !reply.is_node_alive) taken.node->drop(taken.stubs);
+  const bool lacks_peers = verdict.failure.code == absl::StatusCode::kUnavailable ||
+                           verdict.failure.code == absl::StatusCode::kDeadlineExceeded;
+  if (verdict.answered && lacks_peers) {
+    const std::lock_guard lock(mutex_);
+    fleet_.avoid(taken.index, Clock::now() + kAvoidedFor);
+  }
+  return verdict;
 }
 
-std::optional<Failure> Router::get(const Call& call, const v1::GetRequest& request,
-                                   v1::GetResponse& response) {
-  if (options_.hedges == 0) return Cluster::get(call, request, response);
-  return run_course(call, [&](Taken& taken, Clock::time_point until) {
-    return send_get(call, request, taken, until, response);
-  });
+std::optional<Route> Router::begin_attempt(const Call& call) {
+  std::optional<Route> route = take(call, {});
+  if (!route.has_value()) return std::nullopt;
+  route->stubs = route->node->connected();
+  route->until = route->sent + Course::attempt_time(call.kind, call.timeout);
+  if (route->stubs != nullptr) return route;
+  cancel_attempt(*route);
+  return std::nullopt;
 }
 
-grpc::Status Router::send_get(const Call& call, const v1::GetRequest& request, Taken& taken,
-                              Clock::time_point until, v1::GetResponse& response) {
+std::optional<Verdict> Router::end_attempt(const Call& call, const Route& route,
+                                           const Reply& reply) {
+  if (reply.status.ok()) {
+    end(route, Fleet::End::kAnswered);
+    const std::lock_guard lock(mutex_);
+    ++counters_.calls;
+    repetitions_.called();
+    return std::nullopt;
+  }
+  Verdict verdict = note_failure(call, route, reply);
+  const Clock::time_point now = Clock::now();
+  Course course(call.kind, route.sent, call.timeout, next_seed());
+  const Course::Then then = course.after(route.index, verdict, now);
+  const std::lock_guard lock(mutex_);
+  if (then != Course::Then::kEnd && course.may_send(repetitions_)) {
+    // The retry is counted as the call. It does not know which node has been tried.
+    ++counters_.repetitions;
+    if (!verdict.answered) fleet_.avoid(route.index, now + kAvoidedFor);
+    verdict.next = then == Course::Then::kPause ? Next::kBackoff : Next::kNextEndpoint;
+    return verdict;
+  }
+  ++counters_.calls;
+  ++counters_.failures;
+  repetitions_.called();
+  if (then != Course::Then::kEnd) ++counters_.held_back;
+  return Verdict{.failure = course.failure()};
+}
+
+std::optional<Route> Router::take_for_hedge(const Call& call, const Route& first) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!hedges_.take()) return std::nullopt;
+  }
+  const std::size_t tried[] = {first.index};
+  std::optional<Route> other = take(call, tried);
+  if (!other.has_value()) return std::nullopt;
+  auto stubs = other->node->connect(Clock::now());  // no time for a new connection
+  if (!stubs.ok() || leaves_region(first, *other)) {
+    cancel_attempt(*other);
+    return std::nullopt;
+  }
+  other->stubs = *std::move(stubs);
+  const std::lock_guard lock(mutex_);
+  ++counters_.hedges;
+  return other;
+}
+
+Reply Router::send_exchange(const Call& call, Route& taken, Exchange& exchange) {
+  if (!exchange.request.has_get() || options_.hedges == 0)
+    return Cluster::send_exchange(call, taken, exchange);
+  BlockingAttempt first(multiplexer(), taken, exchange);
+  const Clock::time_point until = taken.until;
   std::unique_ptr<grpc::CompletionQueue> queue;
   Clock::time_point late_at = until;
   {
@@ -225,42 +280,29 @@ grpc::Status Router::send_get(const Call& call, const v1::GetRequest& request, T
     hedges_.called();
     if (const auto after = late_.after(); after.has_value())
       late_at = std::min(until, taken.sent + *after);
-    if (!queues_.empty()) {
+    if (!first.is_streamed() && !queues_.empty()) {
       queue = std::move(queues_.back());
       queues_.pop_back();
     }
   }
-  if (queue == nullptr) queue = std::make_unique<grpc::CompletionQueue>();
-  std::optional<Taken> other;
+  if (!first.is_streamed() && queue == nullptr) queue = std::make_unique<grpc::CompletionQueue>();
+  std::optional<Route> other;
   const auto second = [&]() -> std::shared_ptr<Node::Stubs> {
-    {
-      const std::lock_guard lock(mutex_);
-      if (!hedges_.take()) return nullptr;
-    }
-    const std::size_t tried[] = {taken.name};
-    other = take(call, tried);
-    if (!other.has_value()) return nullptr;
-    auto stubs = other->node->connect(Clock::now());  // no time for a new connection
-    if (!stubs.ok() || leaves_region(taken, *other)) {
-      end(*other, Fleet::End::kUnused);
-      other.reset();
-      return nullptr;
-    }
-    other->stubs = *std::move(stubs);
-    const std::lock_guard lock(mutex_);
-    ++counters_.hedges;
-    return other->stubs;
+    other = take_for_hedge(call, taken);
+    return other.has_value() ? other->stubs : nullptr;
   };
   const HedgedGet::Answer answer =
-      HedgedGet(*queue, request, until).run(taken.stubs, late_at, second, response);
+      first.is_streamed() ? hedge_streamed_get(first, exchange, late_at, second)
+                          : HedgedGet(*queue, exchange.request.get(), until)
+                                .run(taken.stubs, late_at, second, *exchange.result.mutable_get());
   if (answer.is_second) std::swap(taken, *other);
   if (other.has_value()) end(*other, Fleet::End::kOutrun);
   const auto took = duration_cast<microseconds>(Clock::now() - taken.sent);
   const std::lock_guard lock(mutex_);
   if (answer.is_second) ++counters_.hedges_won;
-  if (answer.status.ok()) late_.note(took);
-  queues_.push_back(std::move(queue));
-  return answer.status;
+  if (answer.reply.status.ok()) late_.note(took);
+  if (queue != nullptr) queues_.push_back(std::move(queue));
+  return answer.reply;
 }
 
 std::string Router::new_request_id() {

@@ -29,35 +29,29 @@ class Router final : public Cluster {
                                                          std::uint64_t seed);
   ~Router() override;
 
-  std::optional<Failure> run(const Call& call, Attempt attempt) override;
-  std::optional<Failure> get(const Call& call, const v1::GetRequest& request,
-                             v1::GetResponse& response) override;
+  std::optional<Route> begin_attempt(const Call& call) override;
+  std::optional<Verdict> end_attempt(const Call& call, const Route& route,
+                                     const Reply& reply) override;
+  void cancel_attempt(const Route& route) override { end(route, Fleet::End::kUnused); }
   std::vector<std::shared_ptr<Node>> nodes() const override;
   std::string region() const override;
   std::string new_request_id() override;
   ClientCounters counters() const override;
 
  private:
-  // A node that a request was given to.
-  struct Taken {
-    Fleet::Name name = 0;
-    std::shared_ptr<Node> node{};
-    std::shared_ptr<Node::Stubs> stubs{};
-    Clock::time_point sent{};
-  };
-  // Sends the request once, until then at the latest; `taken` is whose answer it is.
-  using Send = absl::FunctionRef<grpc::Status(Taken& taken, Clock::time_point until)>;
-
   Router(const std::vector<std::string>& addresses, const ConnectOptions& options,
          const std::shared_ptr<Identity>& identity, std::uint64_t seed);
 
-  std::optional<Failure> run_course(const Call& call, Send send);
-  std::optional<Taken> take(const Call& call, absl::Span<const std::size_t> tried);
-  void end(const Taken& taken, Fleet::End how);
-  bool leaves_region(const Taken& from, const Taken& to) const;
+  std::optional<Failure> run_attempts(const Call& call, Send send) override;
+  Reply send_exchange(const Call& call, Route& taken, Exchange& exchange) override;
+  std::optional<Route> take(const Call& call, absl::Span<const std::size_t> tried);
+  void end(const Route& taken, Fleet::End how);
+  bool leaves_region(const Route& from, const Route& to) const;
   Failure refuse();
-  grpc::Status send_get(const Call& call, const v1::GetRequest& request, Taken& taken,
-                        Clock::time_point until, v1::GetResponse& response);
+  // Ends a failed attempt, and records what it shows about the node.
+  Verdict note_failure(const Call& call, const Route& taken, const Reply& reply);
+  // A connected node for the hedge of a late get, if the budget allows one.
+  std::optional<Route> take_for_hedge(const Call& call, const Route& first);
 
   absl::Status find_members(std::chrono::milliseconds timeout);
   // False: it is another cluster's.

@@ -6,14 +6,18 @@
 
 #include <algorithm>
 #include <atomic>
+#include <deque>
 #include <limits>
 #include <map>
 #include <optional>
+#include <random>
 #include <thread>
+#include <utility>
 
 #include "client/src/failure.h"
 #include "client/src/messages.h"
 #include "client/src/node.h"
+#include "client/src/stream/node_stream.h"
 
 namespace kv::client::load {
 namespace {
@@ -81,9 +85,11 @@ struct LoadGenerator::Shared {
 // Some of the callers, with the thread that sends for them and takes their answers.
 class LoadGenerator::Worker {
  public:
-  Worker(Shared& shared, std::vector<std::shared_ptr<Node::Stubs>> nodes,
-         std::vector<std::string> addresses);
+  explicit Worker(Shared& shared);
 
+  void add_endpoint(const std::shared_ptr<Node>& node, std::shared_ptr<Node::Stubs> stubs) {
+    targets_.push_back({node->address(), std::move(stubs), NodeStream(node, queue_, completions_)});
+  }
   void add_caller(std::size_t endpoint, std::uint64_t seed);
 
   void start() {
@@ -96,6 +102,7 @@ class LoadGenerator::Worker {
 
   // After join().
   void add_to(LoadReport& report) const {
+    report.streamed += streamed_;
     for (std::size_t i = 0; i < kKinds; ++i) {
       report.by_kind[i].latency.add(outcomes_[i].latency);
       report.by_kind[i].errors += outcomes_[i].errors;
@@ -118,8 +125,24 @@ class LoadGenerator::Worker {
 
  private:
   class Caller;
+  struct Target {
+    std::string address;
+    std::shared_ptr<Node::Stubs> stubs;
+    NodeStream stream;
+  };
 
   void run();
+  void handle_next_event();
+
+  // Gives a put its key, a value, and a request id of the same size as the library's.
+  void fill(v1::PutRequest& put, std::uint64_t record, Random& random) {
+    write_key(record, *put.mutable_key());
+    shared_.set_value(random, *put.mutable_value());
+    if (!shared_.options.request_ids) return;
+    const std::uint64_t id[] = {ids_(), ids_()};
+    put.mutable_request_id()->assign(reinterpret_cast<const char*>(id), sizeof id);
+    put.set_first_attempt(true);
+  }
 
   bool counts(Clock::time_point now) const { return now >= shared_.from && !shared_.is_over(now); }
 
@@ -147,9 +170,12 @@ class LoadGenerator::Worker {
   }
 
   Shared& shared_;
-  const std::vector<std::shared_ptr<Node::Stubs>> nodes_;
-  const std::vector<std::string> addresses_;
   grpc::CompletionQueue queue_;
+  Completions completions_;
+  std::deque<Target> targets_;
+  std::mt19937_64 ids_;  // Unlike keys and values, request ids must differ from run to run.
+  std::size_t active_callers_ = 0;
+  std::uint64_t streamed_ = 0;
   std::vector<std::unique_ptr<Caller>> callers_;
   std::array<Outcomes, kKinds> outcomes_{};
   std::map<std::string, std::pair<Failure, std::uint64_t>> failures_;
@@ -161,25 +187,55 @@ class LoadGenerator::Worker {
 // Sends one request after another, each when the last one is answered. All of it runs on the worker's thread.
 class LoadGenerator::Worker::Caller {
  public:
-  Caller(Worker& worker, const Node::Stubs& node, const std::string& address, std::uint64_t seed)
+  Caller(Worker& worker, Target& target, std::uint64_t seed)
       : worker_(worker),
         shared_(worker.shared_),
-        node_(node),
-        stub_(*node.key_value),
-        address_(address),
+        node_(*target.stubs),
+        stub_(*node_.key_value),
+        stream_(target.stream),
+        address_(target.address),
         random_(seed),
         operations_(shared_.options.pipeline),
-        get_(shared_.get),
-        put_(shared_.put) {}
+        event_([this](bool ok) { resume(ok); }) {
+    *get_.request.mutable_get() = shared_.get;
+    *put_.request.mutable_put() = shared_.put;
+    get_.on_complete = [this] { take_streamed(get_); };
+    put_.on_complete = [this] { take_streamed(put_); };
+  }
 
   // The next request, now or when it is due.
   void go_on(Clock::time_point now) {
     due_ = shared_.options.rate == 0 ? now : shared_.next_due();
-    if (status_.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED)
+    if (reply_.status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED)
       if (const auto asked_for = failure_of(Kind::kGet).retry_after; asked_for.count() > 0)
         due_ = std::max(due_, now + asked_for);
     if (due_ <= now) return begin(due_);
     wait(now);
+  }
+
+ private:
+  enum class State { kWaiting, kGet, kPut, kBatch, kScanning, kScanned };
+
+  void resume(bool ok) {
+    const Clock::time_point now = Clock::now();
+    if (!proceed(ok, now)) return;
+    if (shared_.is_over(now))
+      --worker_.active_callers_;
+    else
+      go_on(now);
+  }
+
+  // Returns false if the exchange needs a unary call.
+  bool stream(Exchange& exchange) {
+    exchange.deadline = Clock::now() + shared_.options.timeout;
+    is_streamed_ = !shared_.options.unary_only && stream_.submit(exchange);
+    return is_streamed_;
+  }
+
+  void take_streamed(const Exchange& exchange) {
+    if (exchange.is_left_out()) return send_unary_get();
+    reply_ = exchange.reply;
+    resume(true);
   }
 
   // Takes what the queue has said. True: the request is answered, and noted; or the end has come before it.
@@ -193,12 +249,11 @@ class LoadGenerator::Worker::Caller {
           begin(now);
         return false;
       case State::kGet:
-        if (status_.ok() && operations_[0].kind == Kind::kReadModifyWrite) {
-          put_.set_token(got_.token());
-          send_put();
+        if (reply_.status.ok() && operations_[0].kind == Kind::kReadModifyWrite) {
+          send_put(get_.result.get().token());
           return false;
         }
-        note(now, status_.ok() && got_.values().empty());
+        note(now, reply_.status.ok() && get_.result.get().values().empty());
         return true;
       case State::kPut:
         note(now, false);
@@ -208,9 +263,9 @@ class LoadGenerator::Worker::Caller {
       case State::kScanning:
         state_ = ok ? State::kScanning : State::kScanned;
         if (ok)
-          scan_reader_->Read(&page_, this);
+          scan_reader_->Read(&page_, &event_);
         else
-          scan_reader_->Finish(&status_, this);
+          scan_reader_->Finish(&reply_.status, &event_);
         return false;
       case State::kScanned:
         note(now, false);
@@ -219,15 +274,12 @@ class LoadGenerator::Worker::Caller {
     return true;
   }
 
- private:
-  enum class State { kWaiting, kGet, kPut, kBatch, kScanning, kScanned };
-
   // For some time only, since the end may come first.
   void wait(Clock::time_point now) {
     constexpr Clock::duration kLook = std::chrono::milliseconds(100);
     state_ = State::kWaiting;
     alarm_.Set(&worker_.queue_, std::chrono::system_clock::now() + std::min(due_ - now, kLook),
-               this);
+               &event_);
   }
 
   void begin(Clock::time_point started) {
@@ -238,12 +290,11 @@ class LoadGenerator::Worker::Caller {
     } else if (operations_[0].kind == Kind::kScan) {
       send_scan();
     } else if (operations_[0].kind == Kind::kGet || operations_[0].kind == Kind::kReadModifyWrite) {
-      write_key(operations_[0].record, *get_.mutable_key());
+      write_key(operations_[0].record, *get_.request.mutable_get()->mutable_key());
       state_ = State::kGet;
-      get_reader_ = stub_.AsyncGet(&new_context(), get_, &worker_.queue_);
-      get_reader_->Finish(&got_, &status_, this);
+      if (!stream(get_)) send_unary_get();
     } else {
-      send_put();
+      send_put("");
     }
   }
 
@@ -253,6 +304,8 @@ class LoadGenerator::Worker::Caller {
     write_reader_.reset();
     batch_reader_.reset();
     scan_reader_.reset();
+    is_streamed_ = false;
+    reply_ = {};
     context_.emplace();
     node_.prepare(*context_, Clock::now() + shared_.options.timeout);
     // A broken connection then takes until the deadline, instead of as many errors as a processor can make.
@@ -260,13 +313,19 @@ class LoadGenerator::Worker::Caller {
     return *context_;
   }
 
-  void send_put() {
-    write_key(operations_[0].record, *put_.mutable_key());
-    shared_.set_value(random_, *put_.mutable_value());
+  void send_unary_get() {
+    get_reader_ = stub_.AsyncGet(&new_context(), get_.request.get(), &worker_.queue_);
+    get_reader_->Finish(get_.result.mutable_get(), &reply_.status, &event_);
+  }
+
+  void send_put(const std::string& token) {
+    v1::PutRequest& put = *put_.request.mutable_put();
+    worker_.fill(put, operations_[0].record, random_);
+    put.set_token(token);
     state_ = State::kPut;
-    write_reader_ = stub_.AsyncPut(&new_context(), put_, &worker_.queue_);
-    write_reader_->Finish(&written_, &status_, this);
-    put_.clear_token();
+    if (stream(put_)) return;
+    write_reader_ = stub_.AsyncPut(&new_context(), put, &worker_.queue_);
+    write_reader_->Finish(put_.result.mutable_write(), &reply_.status, &event_);
   }
 
   void send_scan() {
@@ -278,7 +337,7 @@ class LoadGenerator::Worker::Caller {
                                                   .limit = operations_[0].length},
                                                  "", 0);
     state_ = State::kScanning;
-    scan_reader_ = stub_.AsyncScan(&new_context(), request, &worker_.queue_, this);
+    scan_reader_ = stub_.AsyncScan(&new_context(), request, &worker_.queue_, &event_);
   }
 
   // The messages of the last batch are used again where they are of the same kind.
@@ -292,8 +351,7 @@ class LoadGenerator::Worker::Caller {
         write_key(operations_[i].record, *sent.mutable_get()->mutable_key());
       } else {
         if (!sent.has_put()) *sent.mutable_put() = shared_.put;
-        write_key(operations_[i].record, *sent.mutable_put()->mutable_key());
-        shared_.set_value(random_, *sent.mutable_put()->mutable_value());
+        worker_.fill(*sent.mutable_put(), operations_[i].record, random_);
       }
     }
     writes_back_ = false;
@@ -303,7 +361,7 @@ class LoadGenerator::Worker::Caller {
   void send_batch(const v1::BatchRequest& request) {
     state_ = State::kBatch;
     batch_reader_ = stub_.AsyncBatch(&new_context(), request, &worker_.queue_);
-    batch_reader_->Finish(&results_, &status_, this);
+    batch_reader_->Finish(&results_, &reply_.status, &event_);
   }
 
   // The writes of read-modify-writes follow in a batch of their own.
@@ -313,7 +371,7 @@ class LoadGenerator::Worker::Caller {
     for (Operation& operation : operations_) {
       const bool modifies = operation.kind == Kind::kReadModifyWrite;
       if (writes_back_ && !modifies) continue;
-      if (!status_.ok() || next_result >= results_.results_size()) {
+      if (!reply_.status.ok() || next_result >= results_.results_size()) {
         worker_.failed(operation.kind, now, failure_of(operation.kind));
         continue;
       }
@@ -325,8 +383,7 @@ class LoadGenerator::Worker::Caller {
       } else if (modifies && !writes_back_) {
         v1::PutRequest& put = *back.add_operations()->mutable_put();
         put = shared_.put;
-        write_key(operation.record, *put.mutable_key());
-        shared_.set_value(random_, *put.mutable_value());
+        worker_.fill(put, operation.record, random_);
         put.set_token(result.get().token());
       } else {
         worker_.succeeded(operation.kind, started_, now,
@@ -340,14 +397,15 @@ class LoadGenerator::Worker::Caller {
 
   void note(Clock::time_point now, bool absent) {
     const Kind kind = operations_[0].kind;
-    if (status_.ok())
+    if (reply_.status.ok() && is_streamed_ && worker_.counts(now)) ++worker_.streamed_;
+    if (reply_.status.ok())
       worker_.succeeded(kind, started_, now, absent);
     else
       worker_.failed(kind, now, failure_of(kind));
   }
 
   Failure failure_of(Kind kind) const {
-    if (!status_.ok()) return judge(status_, request_kind(kind), address_).failure;
+    if (!reply_.status.ok()) return judge_reply(reply_, request_kind(kind), address_).failure;
     return {.code = absl::StatusCode::kInternal,
             .message = absl::StrCat(address_, " did not answer every operation of a batch"),
             .outcome = kind == Kind::kGet ? Outcome::kNotApplied : Outcome::kUnknown};
@@ -357,6 +415,7 @@ class LoadGenerator::Worker::Caller {
   Shared& shared_;
   const Node::Stubs& node_;
   v1::KeyValue::Stub& stub_;
+  NodeStream& stream_;
   const std::string& address_;
   Random random_;
   std::vector<Operation> operations_;  // of the request under way
@@ -367,12 +426,12 @@ class LoadGenerator::Worker::Caller {
   grpc::Alarm alarm_;
 
   std::optional<grpc::ClientContext> context_;
-  grpc::Status status_;
-  v1::GetRequest get_;
-  v1::PutRequest put_;
+  QueueEvent event_;
+  Reply reply_;
+  bool is_streamed_ = false;
+  Exchange get_;
+  Exchange put_;
   v1::BatchRequest batch_;
-  v1::GetResponse got_;
-  v1::WriteResponse written_;
   v1::BatchResponse results_;
   v1::ScanResponse page_;
   std::unique_ptr<grpc::ClientAsyncResponseReader<v1::GetResponse>> get_reader_;
@@ -381,31 +440,33 @@ class LoadGenerator::Worker::Caller {
   std::unique_ptr<grpc::ClientAsyncReader<v1::ScanResponse>> scan_reader_;
 };
 
-LoadGenerator::Worker::Worker(Shared& shared, std::vector<std::shared_ptr<Node::Stubs>> nodes,
-                              std::vector<std::string> addresses)
-    : shared_(shared), nodes_(std::move(nodes)), addresses_(std::move(addresses)) {}
+LoadGenerator::Worker::Worker(Shared& shared) : shared_(shared) {
+  std::random_device device;
+  ids_.seed(std::uint64_t{device()} << 32 | device());
+}
 
 void LoadGenerator::Worker::add_caller(std::size_t endpoint, std::uint64_t seed) {
-  callers_.push_back(
-      std::make_unique<Caller>(*this, *nodes_[endpoint], addresses_[endpoint], seed));
+  callers_.push_back(std::make_unique<Caller>(*this, targets_[endpoint], seed));
 }
 
 void LoadGenerator::Worker::run() {
+  active_callers_ = callers_.size();
   for (const auto& caller : callers_) caller->go_on(Clock::now());
-  std::size_t under_way = callers_.size();
-  void* tag = nullptr;
-  bool ok = false;
-  while (under_way > 0 && queue_.Next(&tag, &ok)) {
-    Caller& caller = *static_cast<Caller*>(tag);
-    const Clock::time_point now = Clock::now();
-    if (!caller.proceed(ok, now)) continue;
-    if (shared_.is_over(now))
-      --under_way;
-    else
-      caller.go_on(now);
+  while (active_callers_ > 0) {
+    for (Target& target : targets_) target.stream.flush();
+    if (completions_.empty()) handle_next_event();
+    for (const Exchange* exchange : std::exchange(completions_, {})) exchange->on_complete();
   }
-  queue_.Shutdown();
-  while (queue_.Next(&tag, &ok)) continue;
+  for (Target& target : targets_) {
+    target.stream.cancel();
+    while (!target.stream.reap()) handle_next_event();
+  }
+}
+
+void LoadGenerator::Worker::handle_next_event() {
+  void* event = nullptr;
+  bool ok = false;
+  if (queue_.Next(&event, &ok)) (*static_cast<QueueEvent*>(event))(ok);
 }
 
 absl::StatusOr<std::unique_ptr<LoadGenerator>> LoadGenerator::create(const LoadOptions& options,
@@ -418,16 +479,15 @@ absl::StatusOr<std::unique_ptr<LoadGenerator>> LoadGenerator::create(const LoadO
   const std::size_t threads = count_threads(options.callers, options.endpoints.size());
   const Clock::time_point deadline = Clock::now() + options.timeout;
   for (std::size_t i = 0; i < threads; ++i) {
-    std::vector<std::shared_ptr<Node::Stubs>> nodes;
+    Worker& worker =
+        *generator->workers_.emplace_back(std::make_unique<Worker>(*generator->shared_));
     for (const std::string& endpoint : options.endpoints) {
-      Node measured(endpoint, *identity, true);
-      absl::StatusOr<std::shared_ptr<Node::Stubs>> node = measured.connect(deadline);
-      if (!node.ok())
-        return absl::Status(node.status().code(), measured.explain(node.status(), deadline));
-      nodes.push_back(*std::move(node));
+      const auto node = std::make_shared<Node>(endpoint, *identity, true);
+      absl::StatusOr<std::shared_ptr<Node::Stubs>> stubs = node->connect(deadline);
+      if (!stubs.ok())
+        return absl::Status(stubs.status().code(), node->explain(stubs.status(), deadline));
+      worker.add_endpoint(node, *std::move(stubs));
     }
-    generator->workers_.push_back(
-        std::make_unique<Worker>(*generator->shared_, std::move(nodes), options.endpoints));
   }
   for (std::size_t i = 0; i < options.callers; ++i) {
     const std::size_t endpoint = i % options.endpoints.size();

@@ -35,6 +35,8 @@ struct LoadOptions {
   std::chrono::milliseconds warmup{2'000};  // answered but not counted
   std::chrono::milliseconds duration{10'000};
   Credentials credentials{};
+  bool unary_only = false;  // Otherwise single gets and puts share streams, as in the library.
+  bool request_ids = true;
 };
 
 // What became of all operations of one kind.
@@ -47,6 +49,7 @@ struct Outcomes {
 struct LoadReport {
   std::array<Outcomes, kKinds> by_kind{};
   std::chrono::nanoseconds measured{0};
+  std::uint64_t streamed = 0;  // Operations that succeeded on a shared stream.
   // Different reasons of errors, and how often each was given. Only some, when there are many.
   std::vector<std::pair<Failure, std::uint64_t>> failures{};
 };

@@ -100,6 +100,8 @@ class Bench : public ClientCommand {
     flags.durability(durability_, "What writes survive: the process, or power loss [os]");
     flags.choice("--policy", policy_, names({"lww", "strict"}),
                  "Policy of the records' bucket [lww]");
+    flags.on("--unary", unary_, "Make a gRPC call for each operation, without streams");
+    flags.on("--no-request-ids", no_request_ids_, "Send writes without request ids");
     flags.on("--keep", keep_, "Leave the records there for the next run");
   }
 
@@ -129,7 +131,9 @@ class Bench : public ClientCommand {
                                .value_size = value_size_,
                                .warmup = warmup_,
                                .duration = duration_,
-                               .credentials = options.credentials},
+                               .credentials = options.credentials,
+                               .unary_only = unary_,
+                               .request_ids = !no_request_ids_},
                               workload);
     if (!generator.ok()) {
       return report({.code = generator.status().code(),
@@ -259,9 +263,11 @@ class Bench : public ClientCommand {
         {"value_size", value_size_},
         {"callers", callers_},
         {"pipeline", pipeline_},
+        {"request_ids", !no_request_ids_},
         {"level", name_of(level_or(options, client::Level::kQuorum))},
         {"seconds", static_cast<double>(result.measured.count()) / 1e9},
         {"operations", all.latency.count()},
+        {"streamed", result.streamed},
         {"errors", all.errors},
         {"absent", all.absent},
         {"ops_per_second", std::round(per_second(all.latency.count(), result.measured) * 10) / 10},
@@ -291,6 +297,8 @@ class Bench : public ClientCommand {
   std::chrono::milliseconds duration_{10'000};
   std::chrono::milliseconds warmup_{2'000};
   client::Durability durability_ = client::Durability::kOs;
+  bool unary_ = false;
+  bool no_request_ids_ = false;
   bool keep_ = false;
 };
 
@@ -315,6 +323,10 @@ also after Ctrl-C; a second Ctrl-C ends the command at once. With --keep they
 stay, and the next run with the same --records and --value-size starts faster.
 Run one kv bench at a time on a cluster. With --policy strict the bucket is
 kv_bench_strict, and each write is on the disks of a majority.
+
+As in the client libraries, writes carry request ids, and the callers share a
+stream to each node that offers one. --unary --no-request-ids measures what a
+program with generated stubs gets. Failed operations are not retried.
 
 With --pipeline N, N operations travel in one request. Each then takes as long
 as its request does. Errors are counted separately from the latencies, and the

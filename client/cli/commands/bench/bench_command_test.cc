@@ -5,6 +5,7 @@
 #include <atomic>
 #include <csignal>
 #include <functional>
+#include <set>
 
 #include "client/cli/commands/io/interrupt.h"
 #include "client/cli/commands/testing/cli_fixture.h"
@@ -76,6 +77,50 @@ class BenchCommand : public CliTest {
   int gets_before_ = 0;
   int puts_before_ = 0;
 };
+
+TEST_F(BenchCommand, SendsRequestIdsUnlessToldNotTo) {
+  const auto ids = std::make_shared<std::multiset<std::string>>();
+  node_.set_hook([this, ids](const std::string& method, grpc::ServerContext&) {
+    const v1::PutRequest put = node_.last_put();
+    if (method == "Put" && put.key().starts_with("user")) {
+      EXPECT_EQ(put.first_attempt(), !put.request_id().empty());
+      ids->insert(put.request_id());
+    }
+    return std::nullopt;
+  });
+  for (int i = 0; i < 2; ++i)
+    EXPECT_EQ(measured({"put", "--callers", "1"}).at("request_ids"), true);
+  EXPECT_THAT(*ids, Each(SizeIs(16)));
+  for (const std::string& id : *ids) ASSERT_EQ(ids->count(id), 1U);
+  ids->clear();
+  EXPECT_EQ(measured({"put", "--callers", "1", "--no-request-ids"}).at("request_ids"), false);
+  EXPECT_FALSE(ids->empty());
+  EXPECT_THAT(*ids, Each(""));
+}
+
+TEST_F(BenchCommand, UsesTheStreamUnlessToldNotTo) {
+  node_.set_multiplex_hook([this](grpc::ServerContext&, FakeNode::Stream& stream) {
+    v1::MultiplexResponse response;
+    response.mutable_greeting()->set_window(128);
+    for (v1::MultiplexRequest request; stream.Write(response) && stream.Read(&request);) {
+      response.Clear();
+      for (const auto& operation : request.operations()) {
+        auto* result = response.add_results();
+        result->set_tag(operation.tag());
+        const v1::PutRequest& put = operation.put();
+        if (operation.has_get())
+          *result->mutable_get() = store_->read(operation.get().key());
+        else if (operation.has_put())
+          *result->mutable_write() = store_->write(put.key(), put.value(), put.token());
+        else
+          *result->mutable_write() = store_->write(operation.delete_().key(), std::nullopt, "");
+      }
+    }
+    return grpc::Status::OK;
+  });
+  EXPECT_GT(measured({"f", "--callers", "4"}, "/streamed").at("streamed"), 0);
+  EXPECT_EQ(measured({"f", "--callers", "4", "--unary"}).at("streamed"), 0);
+}
 
 TEST_F(BenchCommand, CountsWhatTheNodeAnswers) {
   const nlohmann::json json =
