@@ -412,10 +412,12 @@ void Reads::ask_here(Step& step, Pending& pending) {
                 replica.state().reserved};
   absl::Status status;
   if (pending.is_scan) {
-    status = read_visible_range(keyspace_of(replica), step.tx.view, pending.key, pending.end,
-                                pending.max_items, pending.max_bytes, answer.items, answer.more);
+    status = read_visible_range(keyspace_of(replica), step.tx.view, step.now.wall, pending.key,
+                                pending.end, pending.max_items, pending.max_bytes, answer.items,
+                                answer.more);
   } else {
-    auto object = read_visible_object(keyspace_of(replica), step.tx.view, pending.key);
+    auto object =
+        read_visible_object(keyspace_of(replica), step.tx.view, step.now.wall, pending.key);
     status = object.status();
     if (object.ok()) answer.items.push_back({pending.key, *std::move(object), {}});
   }
@@ -453,7 +455,8 @@ void Reads::on_read_request(Step& step, NodeIndex from, Partition partition,
     KV_MARK(kUnfitAsked);
     return;  // the coordinator asks another replica
   }
-  auto object = read_visible_object(keyspace_of(it->second), step.tx.view, request.key);
+  auto object =
+      read_visible_object(keyspace_of(it->second), step.tx.view, step.now.wall, request.key);
   const absl::Status status = object.status();
   std::vector<Item> items;
   if (status.ok()) items.push_back({request.key, *std::move(object), {}});
@@ -481,9 +484,9 @@ void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
     reply.state = SnapshotState::kReady;
     reply.reserved = it->second.state().reserved;
   }
-  const absl::Status status =
-      read_visible_range(keyspace_of(it->second), step.tx.view, request.from, request.end,
-                         request.max_items, request.max_bytes, reply.items, reply.more);
+  const absl::Status status = read_visible_range(
+      keyspace_of(it->second), step.tx.view, step.now.wall, request.from, request.end,
+      request.max_items, request.max_bytes, reply.items, reply.more);
   const std::size_t bytes = bytes_of_values(reply.items);
   if (request.withhold_above != 0 && bytes > request.withhold_above)
     reply = {.request = request.request, .items = {}, .clock = {}, .withheld_bytes = bytes};

@@ -6,6 +6,7 @@
 
 #include "node/base/simulation.h"
 #include "node/keyspace/layout/key_layout.h"
+#include "node/keyspace/layout/ttl_record.h"
 #include "node/messages/group_codec.h"
 #include "node/redis/streams/stream.h"
 #include "node/storage/collections.h"
@@ -47,11 +48,15 @@ std::vector<Group> LowDiskFilter::accepted_commands(Partition partition, const G
   return accepted;
 }
 
-// Two kinds of removal write a small value: a lazy delete, and XTRIM and XDEL, which rewrite the
-// stream's summary. XADD writes the summary too, but directly after the new entry.
+// Some removals write a small value: a lazy delete, the TTL record of a deleted key, and XTRIM and
+// XDEL, which rewrite the stream's summary.
+// XADD writes the summary too, but directly after the new entry.
 bool LowDiskFilter::is_part_of_removal(const Delta& delta) {
   if (!is_value(delta.version) || layout::is_lazy_delete(delta.key)) return true;
   if (!layout::is_redis(delta.key)) return false;
+  if (layout::is_ttl(delta.key))  // This includes PERSIST, which removes a TTL.
+    return decode_ttl_record(delta.version.value.value_or("")).value_or(TtlRecord{}).deadline_ms ==
+           0;
   const std::string_view key = storage::collection_prefix(delta.key);
   const Dot dot = delta.version.dot;
   if (delta.key.starts_with(layout::ordered_prefix(key, layout::kStreamEntries)))

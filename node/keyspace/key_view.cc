@@ -50,7 +50,8 @@ KeyType KeyView::find_type() {
   type_ = KeyType::kNone;
   if (is_expired()) return *type_;
   if (!status_.ok()) return *type_;
-  if (has_string_ || has_value(layout::kIncrementLeaf))
+  if ((ttls_.latest_string.has_value() && *ttls_.latest_string >= hidden().horizon) ||
+      has_value(layout::kIncrementLeaf))
     type_ = KeyType::kString;
   else if (may_hide_many() && index_ != nullptr)
     type_ = winning_type(
@@ -153,58 +154,71 @@ bool KeyView::is_visible(JoinedLeaves& leaves, const std::string& leaf, WallMs n
 
 // ---- Expiry -------------------------------------------------------------------------------------
 
-void KeyView::load_expiry() {
-  StoredExpiry& expiry = expiry_.emplace(StoredExpiry{});
-  Object leaf = read(layout::kExpiryLeaf);
-  expiry.has_leaf = !leaf.versions.empty();
-  if (!expiry.has_leaf && hidden().empty()) {
-    const std::string_view stored = record(layout::kStringLeaf);
-    if (stored.empty()) return;
-    if (const auto plain = storage::read_plain(stored); plain.has_value()) {
-      has_string_ = plain->value.has_value();
-      expiry.ms = plain->until.ms;
-      expiry.dot = plain->dot;
-      expiry.has_any = expiry.is_in_string = plain->until.ms != 0;
-      return;
-    }
-  }
-  const Object strings = string_metadata();
-  has_string_ = std::any_of(strings.versions.begin(), strings.versions.end(), is_value);
-  const Object all = layout::all_expiries(std::move(leaf), strings);
-  expiry.has_any = !all.versions.empty();
-  const Version* effective =
-      layout::effective_expiry(all, strings, [this] { return read(layout::kExpiryBindingLeaf); });
-  if (KV_PLANTED(kTimeOfAnyValue) && expiry.has_any) effective = &all.versions.back();
-  if (effective == nullptr) return;
-  expiry.ms = layout::expiry_ms(effective->value.value_or(""));
-  expiry.dot = effective->dot;
-  expiry.is_in_string = effective->until.ms != 0;
+void KeyView::load_ttls(std::span<const Item> leaves) {
+  has_ttls_ = true;
+  if (deletes_->is_everything || !status_.ok()) return;
+  const bool uses_leaves = !leaves.empty() && deletes_->hidden.empty();
+  const auto may_hold_ttl = [&](const Item& leaf) {
+    return !layout::holds_contents(leaf.key[prefix_.size()]) || layout::is_string(leaf.key);
+  };
+  const auto read_leaf = [this](const layout::LeafName& leaf) {
+    return keyspace_.leaves().record(view_, prefix_, leaf.name);
+  };
+  if (uses_leaves && layout::is_string(leaves.front().key) &&
+      leaves.front().object.versions.size() == 1)
+    ttls_.read_lone_string(leaves.front().object.versions.front());
+  else if (!uses_leaves || std::ranges::any_of(leaves, may_hold_ttl))
+    record_error(ttls_.read(keyspace_.replica(), keyspace_.leaves(), deletes_->hidden, read_leaf));
+  if (ttls_.records.empty()) return;
+  const auto life = keyspace_.key_expiry().lifetime(view_, prefix_, ttls_, WallMs{cutoff_ms()});
+  record_error(life.status());
+  if (life.ok()) lifetime_ = *life;
 }
 
-std::int64_t KeyView::expiry_in(std::span<const Item> first_leaves) {
-  const Item& first = first_leaves.front();
-  if (!hidden().empty() || layout::is_lazy_delete(first.key)) return stored_expiry().ms;
-  if (layout::is_string(first.key) && first.object.versions.size() == 1)
-    return first.object.versions.front().until.ms;
-  const bool may_expire = std::ranges::any_of(first_leaves, [](const Item& leaf) {
-    return layout::is_expiry(leaf.key) || layout::is_expiry_binding(leaf.key) ||
-           layout::is_string(leaf.key);
+bool KeyView::has_late_writes() {
+  if (has_late_writes_.has_value()) return *has_late_writes_;
+  bool is_found = false;
+  if (hidden().horizon != Hlc{})
+    visit_timestamps([&](Hlc) {
+      is_found = true;
+      return false;
+    });
+  return has_late_writes_.emplace(is_found);
+}
+
+bool KeyView::visit_timestamps(absl::FunctionRef<bool(Hlc)> visit) {
+  constexpr std::size_t kMostLeaves = 1024;
+  constexpr std::size_t kMostBytes = 1 << 20;
+  std::size_t leaves = 0;
+  std::size_t bytes = 0;
+  bool goes_on = true;
+  const char from = layout::kExpiryField + 1;
+  visit_records_except_segments({&from, 1}, [&](std::string_view leaf, std::string_view record) {
+    goes_on = ++leaves <= kMostLeaves && bytes <= kMostBytes;
+    bytes += record.size();
+    const PolicyKind kind = layout::policy_named(leaf);
+    if (const auto plain = storage::read_plain(record); plain.has_value() && hidden().seen.empty())
+      goes_on = goes_on && (plain->hlc < hidden().horizon || visit(plain->hlc));
+    else
+      for (const Version& version : decode(kind, record).versions)
+        goes_on = goes_on && (!is_value(version) || visit(version.hlc));
+    return goes_on;
   });
-  return may_expire ? stored_expiry().ms : 0;
+  return goes_on;
 }
 
 std::int64_t KeyView::exists_until_ms() {
-  const std::int64_t own = expires_ms();
+  const std::int64_t own = type() == KeyType::kNone ? 0 : lifetime_.next_ms;
   if (own == 0 || live_field_ms_ == 0) return std::max(own, live_field_ms_);
   return std::min(own, live_field_ms_);
 }
 
 std::string KeyView::newly_expired() {
   if (!is_expired()) return "";
-  const std::string holder =
-      storage_key((expiry_->is_in_string ? layout::kStringLeaf : layout::kExpiryLeaf).name);
-  if (!keyspace_.expiry_queue().is_scheduled(view_, holder, WallMs{expiry_->ms})) return "";
-  return storage_key(layout::kExpiryLeaf.name);
+  std::string expiry_leaf = storage_key(layout::kExpiryLeaf.name);
+  const std::string holder = layout::beside(expiry_leaf, lifetime_.passed.leaf);
+  if (!keyspace_.expiry_queue().is_scheduled(view_, holder, WallMs{lifetime_.passed.ms})) return "";
+  return expiry_leaf;
 }
 
 std::int64_t KeyView::field_expiry(std::string_view expiry_leaf) {
@@ -216,13 +230,16 @@ std::int64_t KeyView::field_expiry(std::string_view expiry_leaf) {
   return effective == nullptr ? 0 : layout::field_expiry_ms(effective->value.value_or(""));
 }
 
-// ---- Lazy deletes and flushes -------------------------------------------------------------------
+// ---- Hidden versions ----------------------------------------------------------------------------
 
-void KeyView::load_deletes() {
+void KeyView::load_deletes(std::span<const Item> leaves) {
   auto found = keyspace_.lazy_deletes().hidden_in_key(view_, database_, name_);
   record_error(found.status());
   if (KV_PLANTED(kEndedShown)) found = HiddenInKey{};
   deletes_.emplace(found.ok() ? *std::move(found) : HiddenInKey{});
+  if (!has_ttls_) load_ttls(leaves);
+  if (lifetime_.hides_versions() && has_ttl_records(keyspace_.replica()))
+    deletes_->hidden.horizon = lifetime_.horizon;
 }
 
 bool KeyView::hides(std::string_view leaf, const Version& version) {
@@ -231,7 +248,7 @@ bool KeyView::hides(std::string_view leaf, const Version& version) {
 
 bool KeyView::may_hide_many() {
   if (hidden().empty() || deletes_->is_of_key) return deletes_->is_of_key;
-  // A flush covers all keys, and most of them are small.
+  // Most flushed or expired keys are small.
   if (has_many_leaves_.has_value()) return *has_many_leaves_;
   constexpr std::size_t kFewLeaves = 24;
   const std::size_t few =
@@ -276,7 +293,7 @@ bool KeyView::has_value(const layout::LeafName& leaf) {
 }
 
 bool KeyView::may_have_value(const layout::LeafName& leaf) {
-  if (!is_provisionally_deleted()) return has_value(leaf);
+  if (!may_revive()) return has_value(leaf);
   const auto object = keyspace_.replica().decode(record(leaf));
   record_error(object.status());
   return object.ok() && std::any_of(object->versions.begin(), object->versions.end(), is_value);
@@ -353,7 +370,8 @@ std::optional<std::string_view> KeyView::value_in(PolicyKind policy, std::string
                                                   std::string& buffer) {
   if (record.empty()) return std::nullopt;
   if (policy == PolicyKind::kRegister || policy == PolicyKind::kSet)
-    if (const auto plain = plain_in(record); plain.has_value()) return plain->value;
+    if (const auto plain = storage::read_plain(record); plain.has_value())
+      return hides(*plain) ? std::nullopt : plain->value;
   Object object = decode(policy, record);
   if (object.versions.empty()) return std::nullopt;
   std::vector<Version> versions = kv::policy(policy).shown(std::move(object.versions));
@@ -364,9 +382,12 @@ std::optional<std::string_view> KeyView::value_in(PolicyKind policy, std::string
 std::optional<storage::PlainRecord> KeyView::plain_in(std::string_view record) {
   if (record.empty()) return std::nullopt;
   const auto plain = storage::read_plain(record);
-  const bool is_hidden = plain.has_value() && !hidden().empty() &&
-                         hidden().has(policy(PolicyKind::kRegister), {plain->dot, plain->hlc, ""});
-  return is_hidden ? std::nullopt : plain;
+  return plain.has_value() && hides(*plain) ? std::nullopt : plain;
+}
+
+bool KeyView::hides(const storage::PlainRecord& version) {
+  return !hidden().empty() &&
+         hidden().has(policy(PolicyKind::kRegister), {version.dot, version.hlc, ""});
 }
 
 Object KeyView::decode(PolicyKind policy, std::string_view record) {

@@ -2,8 +2,8 @@
 //
 // A key is stored as many leaves (key_layout.h). Four rules say which of them a client may see:
 //
-//   1. A version is hidden if its dot is in the causal context of a lazy delete or a flush.
-//   2. A key whose expiry has passed is absent.
+//   1. A version is hidden if a lazy delete or a flush had seen it, or if it has expired (lifetime.h).
+//   2. A key whose TTL has passed is absent, unless it has later versions.
 //   3. A hash field whose expiry has passed is absent, and so is a hash without other fields.
 //   4. If concurrent writes have left leaves of several types, only one type wins.
 //
@@ -152,8 +152,6 @@ class KeyView {
   KeyType type() { return type_.has_value() ? *type_ : find_type(); }
   // True if the key exists and has another type, which commands answer with WRONGTYPE.
   bool is_other_than(KeyType wanted) { return type() != KeyType::kNone && type() != wanted; }
-  // True if expired hash fields are still stored. Precondition: type() has returned kNone.
-  bool has_expired_fields() const { return has_expired_fields_; }
 
   // ---- Expiry --------------------------------------------------------------------------------------
 
@@ -165,29 +163,26 @@ class KeyView {
     return has_expired(expires_ms, WallMs{cutoff_ms()});
   }
 
-  struct StoredExpiry {
-    std::int64_t ms = 0;        // The effective expiry.
-    Dot dot{};                  // The version that holds it.
-    bool is_in_string = false;  // That version is in the string leaf, not in the expiry leaf.
-    // Some expiry is stored. It may have no effect, because it belongs to a string that was replaced,
-    // has lost against a concurrent one, or has yet to arrive.
-    bool has_any = false;
-    bool has_leaf = false;  // The expiry leaf has a version.
-  };
-  // Returns the key's expiry, even if it has passed or nothing else is left of the key.
-  const StoredExpiry& stored_expiry() {
-    if (!expiry_.has_value()) load_expiry();
-    return *expiry_;
+  // Return the key's TTL records and what they mean now, even if nothing else is left of the key.
+  const StoredTtls& ttls() {
+    if (!has_ttls_) load_deletes();
+    return ttls_;
   }
-  // Returns stored_expiry().ms to a caller that has read the key's first stored leaves, at least one.
-  // Most keys then need no further read, and stay out of the key cache. If `first_leaves` end before
-  // the leaf that holds the expiry, the result may be 0.
-  std::int64_t expiry_in(std::span<const Item> first_leaves);
-  bool is_expired() { return stored_expiry().ms > 0 && has_expired(expiry_->ms); }
+  const Lifetime& lifetime() {
+    if (!has_ttls_) load_deletes();
+    return lifetime_;
+  }
+  // May be the first call, by a caller that has read the key's first stored leaves, at least one. For
+  // most keys lifetime() and hides() then read nothing, so they stay out of the key cache. If
+  // `first_leaves` end before the leaf that holds the TTL, the key may appear to have none.
+  void take_ttls_from(std::span<const Item> first_leaves) { load_deletes(first_leaves); }
+  // True if the key is absent because its TTL has passed. In a large key, writes from after the
+  // deadline may go unnoticed until it is written again or garbage collection has deleted the rest.
+  bool is_expired() { return lifetime().has_ended() && !has_late_writes(); }
   // Returns the key's expiry, or 0 if the key is absent.
-  std::int64_t expires_ms() { return type() == KeyType::kNone ? 0 : expiry_->ms; }
+  std::int64_t expires_ms() { return type() == KeyType::kNone ? 0 : lifetime_.deadline.ms; }
   // Returns a time until which the key is sure to exist unless it is written, or 0 for "forever". It
-  // may be before expires_ms(), because a hash also disappears with its last field.
+  // may be before expires_ms(), because a key can expire in parts, and a hash with its last field.
   std::int64_t exists_until_ms();
   // Returns the storage key of the expiry leaf if the key has expired and garbage collection has not
   // reported that yet (keyspace_events.h). Otherwise returns "".
@@ -195,9 +190,9 @@ class KeyView {
   // Returns the effective expiry of a hash field, given the name of the field's expiry leaf.
   std::int64_t field_expiry(std::string_view expiry_leaf);
 
-  // ---- Lazy deletes and flushes --------------------------------------------------------------------
+  // ---- Hidden versions -----------------------------------------------------------------------------
 
-  // Returns what lazy deletes and flushes hide of this key.
+  // Returns what lazy deletes, flushes and expiry hide of this key.
   const HiddenInKey& deletes() {
     if (!deletes_.has_value()) load_deletes();
     return *deletes_;
@@ -206,7 +201,11 @@ class KeyView {
   // True if this version of the leaf with this storage key is hidden.
   bool hides(std::string_view leaf, const Version& version);
   // True if hidden versions may become visible again, because a peer may have renewed the key.
-  bool is_provisionally_deleted() { return !hidden().empty() && deletes_->is_provisional; }
+  bool may_revive() {
+    return hidden().horizon != Hlc{} || (!hidden().empty() && deletes_->is_provisional);
+  }
+  // True if deleting the key has anything to delete, visible or not.
+  bool has_contents() { return type() != KeyType::kNone || has_expired_fields_ || may_revive(); }
   // True if a scan of the key may have to step over many hidden leaves.
   bool may_hide_many();
   // Must be called after writing a lazy delete of this key. Type and expiry stay as they were read.
@@ -234,7 +233,7 @@ class KeyView {
   // Returns the value that the leaf's policy resolves its versions to, or nullopt if it has none.
   std::optional<std::string> value(const layout::LeafName& leaf);
   bool has_value(const layout::LeafName& leaf);
-  // Like has_value(), but versions that are only provisionally deleted count too.
+  // Like has_value(), but hidden versions that may_revive() count too.
   bool may_have_value(const layout::LeafName& leaf);
   // Returns all concurrent versions of the leaf.
   Object read(const layout::LeafName& leaf) { return decode(leaf.policy, record(leaf)); }
@@ -244,6 +243,10 @@ class KeyView {
   // Calls `visit` with the name and value of each leaf in the range that has a value, in order, until
   // it returns false.
   void visit_values(const storage::KeyRange& range, CachedKey::Visitor visit);
+
+  // Calls `visit` with the timestamp of each visible value, until it returns false. It reads only the
+  // first leaves of a large key. Returns true if it has reached the key's end.
+  bool visit_timestamps(absl::FunctionRef<bool(Hlc)> visit);
 
   // The leaves of one hash field, sorted-set member or stream part. At least one of `assigned` and
   // `increment` is set.
@@ -282,8 +285,13 @@ class KeyView {
   std::optional<std::uint64_t> stored_digest();
 
  private:
-  void load_deletes();
-  void load_expiry();
+  // Finds out what is hidden. The first call also reads the TTL records, if possible from `leaves`.
+  void load_deletes(std::span<const Item> leaves = {});
+  void load_ttls(std::span<const Item> leaves);
+  // True if a key whose TTL has passed is known to have visible versions.
+  bool has_late_writes();
+  // True if this version of a register or of a set member is hidden.
+  bool hides(const storage::PlainRecord& version);
   // Removes the hidden versions from a decoded object. If decoding has failed, records the error
   // and returns an empty object.
   Object without_hidden(PolicyKind policy, absl::StatusOr<Object> object);
@@ -312,11 +320,14 @@ class KeyView {
 
   // Each of these is nullopt until it is first needed.
   std::optional<HiddenInKey> deletes_;
-  std::optional<StoredExpiry> expiry_;
+  std::optional<bool> has_late_writes_;
   std::optional<KeyType> type_;
   std::optional<bool> has_many_leaves_;
 
-  bool has_string_ = false;  // The string leaf has a value. load_expiry() sets this.
+  // load_ttls() sets these three.
+  bool has_ttls_ = false;
+  StoredTtls ttls_;
+  Lifetime lifetime_;
 
   // find_type() sets these two.
   std::int64_t live_field_ms_ = 0;  // The expiry of the field that proved the key to be a hash.

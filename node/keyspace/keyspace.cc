@@ -1,6 +1,7 @@
 #include "node/keyspace/keyspace.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "node/base/simulation.h"
@@ -62,6 +63,16 @@ bool stays_hidden(const LazyDeletes& lazy_deletes, const ObjectChange& change) {
          hidden.hides_all(change.key, *change.after);
 }
 
+// True if the change may hide or reveal other leaves of its key: it records an expiry, or brings a
+// TTL record that is concurrent with a stored one.
+bool may_move_horizon(const ObjectChange& change) {
+  if (!layout::is_ttl(change.key)) return false;
+  const std::vector<Version>& records = change.after->versions;
+  if (records.size() != 1) return change.cause == ChangeCause::kJoin && !records.empty();
+  return records.front().value.value_or("").starts_with(
+      static_cast<char>(TtlRecord::Kind::kExpired));
+}
+
 }  // namespace
 
 Keyspace::Keyspace(Replica& replica, KeyspaceEvents* events, KeyCache* cache)
@@ -73,8 +84,10 @@ Keyspace::Keyspace(Replica& replica, KeyspaceEvents* events, KeyCache* cache)
       lazy_deletes_(replica, cache_, events, sweeper_),
       expiry_queue_(replica),
       key_expiry_(replica, leaves_, lazy_deletes_, expiry_queue_, events),
-      field_expiry_(replica, lazy_deletes_, expiry_queue_, events),
-      segments_(replica, leaves_, sweeper_) {
+      field_expiry_(replica, lazy_deletes_, key_expiry_, expiry_queue_, events),
+      segments_(replica, leaves_, sweeper_),
+      provisional_deletes_(replica, lazy_deletes_),
+      format2_expiry_(replica, leaves_, lazy_deletes_, expiry_queue_, events) {
   replica.set_owner(this);
 }
 
@@ -82,9 +95,11 @@ absl::StatusOr<std::size_t> Keyspace::delete_expired(Transaction& tx, HlcClock& 
                                                      std::size_t limit,
                                                      const std::optional<ExpiryGrace>& grace) {
   const auto remove = [&](const ExpiryPass& pass, const std::string& leaf, std::size_t& budget) {
-    return layout::is_field_expiry(leaf)
-               ? field_expiry_.delete_if_expired(tx, hlc, pass, leaf, budget)
-               : key_expiry_.delete_if_expired(tx, hlc, pass, leaf, budget);
+    if (layout::is_field_expiry(leaf))
+      return field_expiry_.delete_if_expired(tx, hlc, pass, leaf, budget);
+    return has_ttl_records(replica_)
+               ? key_expiry_.delete_if_expired(tx, hlc, pass, leaf, budget)
+               : format2_expiry_.delete_if_expired(tx, hlc, pass, leaf, budget);
   };
   return expiry_queue_.process(tx, hlc, wall, limit, grace, remove);
 }
@@ -106,6 +121,8 @@ CopyHint Keyspace::before_store(Transaction& tx, const ObjectChange& change) {
     if (is_visible || !change.record.empty()) watch.note(key);
     if (is_visible && watch.meter() != nullptr)
       watch.meter()->on_resize(replica_.partition(), key, resize_between(before, after));
+    if (is_write_or_join && may_move_horizon(change))
+      events_->note_change_of_key(replica_.partition(), storage::collection_prefix(key));
   }
   for (const KeyTime expiry : before.expiries) expiry_queue_.unschedule(tx.batch, key, expiry);
   for (const KeyTime expiry : after.expiries) expiry_queue_.schedule(tx.batch, key, expiry);
@@ -136,6 +153,7 @@ void Keyspace::on_discard() {
   lazy_deletes_.clear();
   expiry_queue_.clear();
   key_expiry_.clear();
+  format2_expiry_.clear();
   segments_.clear();
 }
 
@@ -146,15 +164,20 @@ absl::StatusOr<std::string_view> Keyspace::read_record(const storage::View& view
   return cache_.get(view, replica_.partition(), key);
 }
 
+// Only deletes and SET supersede expired versions, since a concurrent renewal may bring those back.
 // Until format 2 is voted, a release that shows a reset as 0 may still serve sharded databases.
 WriteRules Keyspace::rules_for(std::string_view key, const KeyWrite& write, const Object& stored) {
-  return {.spared = lazy_deletes_.spared_by(key, write, stored),
+  Clock spared = provisional_deletes_.spared_by(key, write, stored);
+  if (write.expired_before != Hlc{} && write.value.has_value() && write.ttl_origin != kOwnTtl)
+    spared.join(Hidden{{}, {}, write.expired_before}.dots_in(storage::policy_of(key), stored));
+  return {.spared = std::move(spared),
           .omits_reset = !write.value.has_value() && replica_.voted_format() < 2 &&
                          layout::is_in_sharded_database(key)};
 }
 
 bool Keyspace::can_conflict(std::string_view key, const Version& version) {
-  if (layout::is_lazy_delete(key) || layout::is_expiry_binding(key)) return false;
+  if (layout::is_lazy_delete(key) || layout::is_ttl(key) || layout::is_expiry_binding(key))
+    return false;
   return !lazy_deletes_.may_hide() ||
          !lazy_deletes_.last_hidden_in_leaf(key).hides_all(key, {{version}, {}});
 }
@@ -190,7 +213,7 @@ void Keyspace::add_related(std::string_view key, AddToPage add) {
 bool Keyspace::handle_due(Transaction& tx, const std::string& key, WallMs at) {
   if (layout::is_field_expiry(key))
     field_expiry_.on_due(tx, key, at);
-  else if (layout::is_expiry(key) || layout::is_string(key))
+  else if (layout::is_ttl(key) || layout::is_expiry(key) || layout::is_string(key))
     key_expiry_.on_due(tx, key, at);
   else
     return false;
@@ -203,13 +226,14 @@ void Keyspace::on_rolled_back() {
   lazy_deletes_.clear();
   expiry_queue_.reset_barriers();
   key_expiry_.clear();
+  format2_expiry_.clear();
   segments_.clear();
 }
 
 void Keyspace::on_new_actor() { expiry_queue_.reset_barriers(); }
 
 void Keyspace::on_peer_removed(NodeIndex peer) {
-  lazy_deletes_.set_peer_supports_provisional(peer, true);
+  provisional_deletes_.set_peer_supports_provisional(peer, true);
 }
 
 }  // namespace kv

@@ -23,6 +23,8 @@
 #include "node/keyspace/expiry/expiry_queue.h"
 #include "node/keyspace/expiry/field_expiry.h"
 #include "node/keyspace/expiry/key_expiry.h"
+#include "node/keyspace/format2/expired_keys.h"
+#include "node/keyspace/format2/provisional_deletes.h"
 #include "node/keyspace/keyspace_events.h"
 #include "node/keyspace/leaf_reader.h"
 #include "node/keyspace/segments.h"
@@ -45,6 +47,7 @@ class Keyspace final : public ReplicaOwner {
   const LeafReader& leaves() const { return leaves_; }
   LazyDeletes& lazy_deletes() { return lazy_deletes_; }
   const LazyDeletes& lazy_deletes() const { return lazy_deletes_; }
+  format2::ProvisionalDeletes& provisional_deletes() { return provisional_deletes_; }
   const ExpiryQueue& expiry_queue() const { return expiry_queue_; }
   const KeyExpiry& key_expiry() const { return key_expiry_; }
   const FieldExpiry& field_expiry() const { return field_expiry_; }
@@ -97,6 +100,8 @@ class Keyspace final : public ReplicaOwner {
   KeyExpiry key_expiry_;
   FieldExpiry field_expiry_;
   Segments segments_;
+  format2::ProvisionalDeletes provisional_deletes_;
+  format2::ExpiredKeys format2_expiry_;
   std::int64_t clock_uncertainty_ms_ = 0;
 };
 

@@ -3,9 +3,11 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/base/types.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/keyspace/leaf_watch.h"
 
 namespace kv {
@@ -13,6 +15,11 @@ namespace kv {
 struct KeyspaceEvents {
   // Passes changes of leaves on to key counts, size limits and blocked clients.
   LeafWatch leaves;
+  // Tells all three that any leaf of the key with this prefix may have become hidden or visible.
+  void note_change_of_key(Partition partition, std::string_view prefix) {
+    for (const char kind : layout::kOrdered) leaves.note(layout::ordered_prefix(prefix, kind));
+    if (leaves.meter() != nullptr) leaves.meter()->on_change_of_key(partition, prefix);
+  }
 
   // A key or hash field that garbage collection found to have expired.
   struct Expired {

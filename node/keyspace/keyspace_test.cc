@@ -126,8 +126,8 @@ TEST_F(KeyspaceTest, AConcurrentRenewalVoidsAProvisionalDelete) {
   const Delta renewal = put(b_, leaf({"e"}), "09000");
   a_.set_wall_ms(3000);
   run(a_, [&](Transaction& tx) {
-    return a_.keyspace().lazy_deletes().delete_provisionally(tx, a_.hlc(), database_, "k",
-                                                             expiry.version.dot, WallMs{2000});
+    return a_.keyspace().provisional_deletes().delete_provisionally(
+        tx, a_.hlc(), database_, "k", expiry.version.dot, WallMs{2000});
   });
   EXPECT_FALSE(is_undeleted(a_, leaf({"h", "f"})));
   a_.apply(renewal);
@@ -135,7 +135,7 @@ TEST_F(KeyspaceTest, AConcurrentRenewalVoidsAProvisionalDelete) {
 }
 
 TEST_F(KeyspaceTest, AnOldPeerPreventsProvisionalDeletesOnlyWhileItIsAReplica) {
-  LazyDeletes& deletes = a_.keyspace().lazy_deletes();
+  format2::ProvisionalDeletes& deletes = a_.keyspace().provisional_deletes();
   deletes.set_peer_supports_provisional(b_.index(), false);
   EXPECT_FALSE(deletes.may_delete_provisionally(database_, "k"));
   a_->set_others({NodeIndex{2}});

@@ -36,8 +36,7 @@ absl::StatusOr<Object> LeafReader::decode_metadata(std::string_view record) cons
 
 absl::StatusOr<Object> LeafReader::read_string_metadata(const storage::View& view,
                                                         std::string_view storage_key) const {
-  const std::string leaf = layout::beside(storage_key, layout::kStringField);
-  const auto record = replica_.checked(cache_.get(view, replica_.partition(), leaf));
+  const auto record = peek(view, layout::beside(storage_key, layout::kStringField));
   if (!record.ok()) return record.status();
   return decode_metadata(*record);
 }

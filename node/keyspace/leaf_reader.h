@@ -22,6 +22,12 @@ class LeafReader {
   absl::StatusOr<std::string_view> record(const storage::View& view, std::string_view prefix,
                                           std::string_view name) const;
 
+  // Like record(), for a leaf's storage key. It does not load the key into the cache.
+  absl::StatusOr<std::string_view> peek(const storage::View& view,
+                                        std::string_view storage_key) const {
+    return replica_.checked(cache_.get(view, replica_.partition(), storage_key));
+  }
+
   // Calls `visit` for the leaves with names in [from, end), in order. An empty `end` means no upper
   // bound. `visit` may read, but must not write.
   absl::Status visit_records(const storage::View& view, std::string_view prefix,

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -13,56 +15,75 @@
 namespace kv {
 namespace {
 
-// Removes deleted versions and internal leaves, and reduces a key's expiry to the effective one.
-absl::Status normalize_leaf(const Keyspace& keyspace, const storage::View& view,
-                            const std::string& leaf, Object& object) {
-  const auto hidden = keyspace.lazy_deletes().hidden_in_leaf(view, leaf);
-  if (!hidden.ok()) return hidden.status();
-  hidden->erase_from(leaf, object);
-  if (layout::is_expiry_binding(leaf) || layout::is_lazy_delete(leaf)) object.versions.clear();
-  if (!layout::is_expiry(leaf)) return absl::OkStatus();
-  const auto expiries = keyspace.key_expiry().read(view, leaf);
-  if (!expiries.ok()) return expiries.status();
-  object.versions.clear();
-  const std::optional<Version>& effective = expiries->effective;
-  if (effective.has_value() && layout::expiry_ms(effective->value.value_or("")) != 0)
-    object.versions.push_back({effective->dot, effective->hlc, effective->value});
-  return absl::OkStatus();
-}
-
 // The steps that turn stored items into the answer to a scan.
 class RangeAnswer {
  public:
-  RangeAnswer(const Keyspace& keyspace, const storage::View& view, std::string_view from)
-      : keyspace_(keyspace), view_(view), from_(from) {}
+  RangeAnswer(const Keyspace& keyspace, const storage::View& view, WallMs now,
+              std::string_view from)
+      : keyspace_(keyspace), view_(view), now_(now), from_(from) {}
 
-  // Inserts an empty leaf `e` for each key whose expiry is stored only with its string.
+  // Reads the TTL of the key that `leaf` belongs to, unless it is known. That must precede the other
+  // steps for the key. `only_in_string`: see KeyExpiry::read().
+  absl::Status read_ttl(const std::string& leaf, bool only_in_string) {
+    const std::string_view prefix = storage::collection_prefix(leaf);
+    if (last_key_ == prefix) return absl::OkStatus();
+    last_key_ = prefix;
+    const auto ttls = keyspace_.key_expiry().read(view_, leaf, only_in_string);
+    if (!ttls.ok()) return ttls.status();
+    // Before format 3, only the coordinator decides whether a key has expired.
+    const WallMs at = has_ttl_records(keyspace_.replica()) ? now_ : WallMs{};
+    const auto life = keyspace_.key_expiry().lifetime(view_, prefix, *ttls, at);
+    if (!life.ok()) return life.status();
+    if (life->hides_versions() || life->deadline.ms != 0) lifetimes_.emplace(prefix, *life);
+    return absl::OkStatus();
+  }
+
+  // Calls read_ttl() for each key, and inserts an empty leaf `e` where a key with a TTL has none.
   // `named`: see register_named_by().
-  absl::Status add_expiry_leaves(std::vector<Item>& items, const std::string& named) const {
+  absl::Status add_expiry_leaves(std::vector<Item>& items, const std::string& named) {
     absl::Status status;
-    std::string checked;  // So the string is read once for each key, not for each element.
     const auto add = [&](const std::string& expiry) {
-      if (!status.ok() || expiry < from_ || (!items.empty() && items.back().key >= expiry)) return;
-      if (std::exchange(checked, expiry) == expiry) return;
-      const auto strings = keyspace_.leaves().read_string_metadata(view_, expiry);
-      status = strings.status();
-      if (strings.ok() && !layout::all_expiries({}, *strings).empty())
-        items.push_back({expiry, {}, {}});
+      if (expiry < from_ || (!items.empty() && items.back().key >= expiry)) return;
+      if (lifetime_of(expiry).deadline.ms != 0) items.push_back({expiry, {}, {}});
     };
     for (Item& item : std::exchange(items, {})) {
-      if (layout::is_redis(item.key))
-        if (const std::string expiry = layout::beside(item.key, layout::kExpiryField);
-            expiry < item.key)
-          add(expiry);
+      if (layout::is_redis(item.key)) {
+        const std::string expiry = layout::beside(item.key, layout::kExpiryField);
+        status =
+            read_ttl(item.key, expiry < item.key && from_ <= storage::collection_prefix(item.key));
+        if (!status.ok()) return status;
+        if (expiry < item.key) add(expiry);
+      }
       items.push_back(std::move(item));
     }
-    if (!named.empty() && layout::is_expiry(named)) add(named);
+    if (named.empty() || !layout::is_expiry(named)) return status;
+    status = read_ttl(named, false);
+    add(named);
     return status;
+  }
+
+  // Removes hidden versions and internal leaves, and puts the key's expiry into leaf `e`.
+  absl::Status normalize(const std::string& leaf, Object& object) const {
+    if (!layout::is_redis(leaf)) return absl::OkStatus();
+    const Lifetime& life = lifetime_of(leaf);
+    if (!layout::holds_contents(leaf[storage::collection_prefix(leaf).size()])) {
+      object.versions.clear();
+      if (layout::is_expiry(leaf) && life.deadline.ms != 0)
+        object.versions.push_back(
+            {life.deadline.dot, life.deadline.hlc, std::to_string(life.deadline.ms)});
+      return absl::OkStatus();
+    }
+    const auto hidden = keyspace_.lazy_deletes().hidden_in_leaf(view_, leaf);
+    if (!hidden.ok()) return hidden.status();
+    hidden->erase_from(leaf, object);
+    if (life.hides_versions())
+      Hidden{{}, {}, life.horizon}.erase_from(storage::policy_of(leaf), object);
+    return absl::OkStatus();
   }
 
   absl::Status normalize(std::vector<Item>& items) const {
     for (Item& item : items) {
-      const absl::Status status = normalize_leaf(keyspace_, view_, item.key, item.object);
+      const absl::Status status = normalize(item.key, item.object);
       if (!status.ok()) return status;
     }
     return absl::OkStatus();
@@ -72,7 +93,8 @@ class RangeAnswer {
   absl::Status normalize_field_expiries(std::vector<Item>& items) const {
     for (Item& item : items) {
       if (!layout::is_field_expiry(item.key)) continue;
-      const auto field = keyspace_.field_expiry().read(view_, item.key);
+      const auto field =
+          keyspace_.field_expiry().read(view_, item.key, lifetime_of(item.key).horizon);
       if (!field.ok()) return field.status();
       std::erase_if(item.object.versions,
                     [&](const Version& each) { return each.dot != field->effective; });
@@ -130,6 +152,12 @@ class RangeAnswer {
   }
 
  private:
+  const Lifetime& lifetime_of(std::string_view leaf) const {
+    static constexpr Lifetime kPermanent{};
+    const auto found = lifetimes_.find(storage::collection_prefix(leaf));
+    return found == lifetimes_.end() ? kPermanent : found->second;
+  }
+
   // If `base` has segments, adds its dot and theirs to the item, and copies their bytes into
   // `value` unless that is null.
   absl::Status fold_into(Item& item, Dot base, std::string* value) const {
@@ -166,7 +194,10 @@ class RangeAnswer {
 
   const Keyspace& keyspace_;
   const storage::View& view_;
+  const WallMs now_;
   const std::string_view from_;
+  std::string last_key_;  // The prefix of the key whose TTL was read last.
+  std::map<std::string, Lifetime, std::less<>> lifetimes_;  // Of the keys with TTLs, by prefix.
 };
 
 // If the range begins at one path of a key, returns the storage key of the register at that path,
@@ -180,22 +211,24 @@ std::string register_named_by(std::string_view from, std::string_view end) {
 }  // namespace
 
 absl::StatusOr<Object> read_visible_object(const Keyspace& keyspace, const storage::View& view,
-                                           const std::string& key) {
+                                           WallMs now, const std::string& key) {
   auto object = keyspace.replica().read(view, key);
-  if (!object.ok()) return object;
-  const absl::Status status = normalize_leaf(keyspace, view, key, *object);
+  if (!object.ok() || !layout::is_redis(key)) return object;
+  RangeAnswer answer(keyspace, view, now, key);
+  absl::Status status = answer.read_ttl(key, false);
+  if (status.ok()) status = answer.normalize(key, *object);
   if (!status.ok()) return status;
   return object;
 }
 
-absl::Status read_visible_range(const Keyspace& keyspace, const storage::View& view,
+absl::Status read_visible_range(const Keyspace& keyspace, const storage::View& view, WallMs now,
                                 std::string_view from, std::string_view end, std::size_t max_items,
                                 std::size_t max_bytes, std::vector<Item>& items, bool& more) {
   absl::Status status =
       keyspace.replica().read_range(view, from, end, max_items, max_bytes, items, more);
   if (!status.ok()) return status;
   const std::string named = more ? "" : register_named_by(from, end);
-  const RangeAnswer answer(keyspace, view, from);
+  RangeAnswer answer(keyspace, view, now, from);
   status = answer.add_expiry_leaves(items, named);
   if (status.ok()) status = answer.normalize(items);
   if (status.ok()) status = answer.normalize_field_expiries(items);

@@ -25,4 +25,4 @@ kv_test(redis_test SRCS strings/bitmaps_test.cc strings/text_test.cc table/comma
         TIMEOUT 150 DEPS kv_redis)
 kv_test(dump_test SRCS generic/dump_test.cc DEPS kv_rdb kv_redis rapidcheck rapidcheck_gtest)
 kv_test(streams_test SRCS merged_numbers_test.cc regions_test.cc streams/streams_test.cc generic/types_test.cc DEPS kv_redis)
-kv_test(field_ttls_test SRCS hashes/field_ttls_test.cc DEPS kv_redis)
+kv_test(field_ttls_test SRCS generic/merged_ttls_test.cc hashes/field_ttls_test.cc DEPS kv_redis)

@@ -1,6 +1,7 @@
 // What a replica stores under one key, and how two replicas' views of it become one.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,13 @@
 #include "node/resolution/lineage.h"
 
 namespace kv {
+
+// How a register's version competes with earlier concurrent ones: it replaces them, or does so only
+// if its number is greater, or less.
+enum class Preference : std::uint8_t { kLatest, kGreater, kLess };
+
+// As a Version::ttl_origin, this stands for the version's own timestamp.
+constexpr Hlc kOwnTtl{1};
 
 // The outcome of one write.
 struct Version {
@@ -24,6 +32,10 @@ struct Version {
   // Of a Redis string: the time that it was set with. Other leaves may override that, so it drops
   // nothing by itself (node/keyspace/layout/key_layout.h).
   WallMs until{};
+  // Of a Redis string, from format 3 on: the timestamp of the SET that chose `until`, even if it chose
+  // no TTL. It is 0 if the version carries no such choice (node/keyspace/expiry/lifetime.h).
+  Hlc ttl_origin{};
+  Preference preference{};
   bool operator==(const Version&) const = default;
 };
 

@@ -16,13 +16,15 @@ constexpr char kHlcTag = 3 << 3 | 1;
 constexpr char kValueTag = 4 << 3 | 2;
 constexpr char kMarkerTag = 5 << 3;
 constexpr char kUntilTag = 8 << 3;
+constexpr char kTtlOriginTag = 9 << 3;
 
 std::size_t version_bytes(const PlainRecord& record) {
   constexpr std::size_t kTagsAndFixed = 4 + 2 * sizeof(std::uint64_t);
   const std::size_t value = record.value.has_value() ? record.value->size() : 0;
   const auto until = static_cast<std::uint64_t>(record.until.ms);
   return kTagsAndFixed + varint_bytes(record.dot.counter) + varint_bytes(value) + value +
-         (until == 0 ? 0 : 1 + varint_bytes(until));
+         (until == 0 ? 0 : 1 + varint_bytes(until)) +
+         (record.ttl_origin == Hlc{} ? 0 : 1 + varint_bytes(record.ttl_origin.bits));
 }
 
 }  // namespace
@@ -30,13 +32,15 @@ std::size_t version_bytes(const PlainRecord& record) {
 // Protobuf leaves out what is 0.
 std::optional<PlainRecord> as_plain(const Version& version) {
   if (version.expires.ms != 0 || version.lineage || version.hlc == Hlc{} ||
-      version.dot.actor.id == 0 || version.dot.counter == 0)
+      version.dot.actor.id == 0 || version.dot.counter == 0 ||
+      version.preference != Preference::kLatest)
     return std::nullopt;
-  return PlainRecord{version.dot, version.hlc, version.value, version.until};
+  return PlainRecord{version.dot, version.hlc, version.value, version.until, version.ttl_origin};
 }
 
 Version to_version(const PlainRecord& record) {
-  return {record.dot, record.hlc, std::optional<std::string>(record.value), {}, {}, record.until};
+  return {record.dot,   record.hlc,       std::optional<std::string>(record.value), {}, {},
+          record.until, record.ttl_origin};
 }
 
 std::size_t encoded_bytes(const PlainRecord& record) {
@@ -56,6 +60,7 @@ std::size_t encoded_bytes(const PlainRecord& record) {
   else
     fields.varint(kMarkerTag, 1);
   if (record.until.ms != 0) fields.varint(kUntilTag, static_cast<std::uint64_t>(record.until.ms));
+  if (record.ttl_origin != Hlc{}) fields.varint(kTtlOriginTag, record.ttl_origin.bits);
   seal_in_place(out, start);
 }
 
@@ -76,10 +81,18 @@ std::size_t encoded_bytes(const PlainRecord& record) {
     plain.value = in.sized();
   else if (tag != kMarkerTag || in.byte() != 1)
     return std::nullopt;
-  if (!in.at_end()) {
-    if (in.byte() != kUntilTag || !plain.value.has_value()) return std::nullopt;
+  // Skips the tag of an optional field, if that field comes next.
+  const auto takes = [&](char next) {
+    return plain.value.has_value() && in.left() > 0 && record[record.size() - in.left()] == next &&
+           in.byte() != 0;
+  };
+  if (takes(kUntilTag)) {
     plain.until.ms = static_cast<std::int64_t>(in.varint());
     if (plain.until.ms <= 0 || plain.until.ms > kMaxExpiresMs) return std::nullopt;
+  }
+  if (takes(kTtlOriginTag)) {
+    plain.ttl_origin.bits = in.varint();
+    if (plain.ttl_origin == Hlc{} || plain.ttl_origin >= kMaxHlc) return std::nullopt;
   }
   const bool is_valid = plain.dot.actor.id != 0 && plain.dot.counter != 0 &&
                         plain.dot.counter <= kMaxCounter && plain.hlc < kMaxHlc &&

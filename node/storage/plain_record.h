@@ -15,6 +15,7 @@ struct PlainRecord {
   Hlc hlc;
   std::optional<std::string_view> value;  // none: a marker
   WallMs until{};
+  Hlc ttl_origin{};
 };
 
 // None: the version does not fit that form.

@@ -39,13 +39,19 @@ void lineage_to_record(const Lineage& lineage, v1::LineageRecord* out) {
   }
   out->set_requests_after(lineage.requests_after.bits);
   out->set_keep_ms(static_cast<std::uint32_t>(lineage.keep_ms));
+  out->set_archived_to(lineage.archived_to.bits);
+  out->set_inherited_to(lineage.inherited_to.bits);
+  out->set_retried_to(lineage.retried_to.bits);
 }
 
 SharedLineage lineage_from_record(const v1::LineageRecord& record) {
   Lineage lineage{.fence = Hlc{record.fence()},
                   .proposals_after = Hlc{record.proposals_after()},
                   .requests_after = Hlc{record.requests_after()},
-                  .keep_ms = record.keep_ms()};
+                  .keep_ms = record.keep_ms(),
+                  .archived_to = Hlc{record.archived_to()},
+                  .inherited_to = Hlc{record.inherited_to()},
+                  .retried_to = Hlc{record.retried_to()}};
   lineage.proposals.reserve(static_cast<std::size_t>(record.proposals_size()));
   for (const std::uint64_t ballot : record.proposals()) lineage.proposals.push_back(Hlc{ballot});
   lineage.requests.reserve(static_cast<std::size_t>(record.requests_size()));
@@ -68,6 +74,8 @@ void version_to_record(const Version& version, v1::VersionRecord* out) {
   if (version.expires.ms != 0) out->set_expires_ms(version.expires.ms);
   if (version.lineage) lineage_to_record(*version.lineage, out->mutable_lineage());
   if (version.until.ms != 0) out->set_until_ms(version.until.ms);
+  out->set_ttl_origin(version.ttl_origin.bits);
+  out->set_preference(static_cast<std::uint32_t>(version.preference));
 }
 
 absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
@@ -89,7 +97,13 @@ absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
   for (const std::int64_t ms : {record.expires_ms(), record.until_ms()})
     if (ms < 0 || ms > kMaxExpiresMs || (ms > 0 && !record.has_value()))
       return absl::InvalidArgumentError("version: expires out of range");
+  if (Hlc{record.ttl_origin()} >= kMaxHlc || (record.ttl_origin() != 0 && !record.has_value()))
+    return absl::InvalidArgumentError("version: origin of the TTL out of range");
+  if (record.preference() > static_cast<std::uint32_t>(Preference::kLess))
+    return absl::InvalidArgumentError("version: unknown preference");
   version.until = WallMs{record.until_ms()};
+  version.ttl_origin = Hlc{record.ttl_origin()};
+  version.preference = static_cast<Preference>(record.preference());
   version.expires = WallMs{record.expires_ms()};
   if (record.has_lineage()) version.lineage = lineage_from_record(record.lineage());
   return version;
@@ -264,6 +278,9 @@ void request_to_record(const RequestRecord& request, v1::RequestRecord* out) {
   out->set_counter(request.dot.counter);
   out->set_hlc(request.hlc.bits);
   out->set_amount(request.amount);
+  out->set_strict(request.is_strict);
+  out->set_sum(request.sum);
+  out->set_previous(request.previous);
 }
 
 absl::StatusOr<RequestRecord> request_from_record(const v1::RequestRecord& record) {
@@ -274,7 +291,10 @@ absl::StatusOr<RequestRecord> request_from_record(const v1::RequestRecord& recor
   return RequestRecord{{record.name(), record.digest()},
                        {Actor{record.actor()}, record.counter()},
                        Hlc{record.hlc()},
-                       record.amount()};
+                       record.amount(),
+                       record.strict(),
+                       record.sum(),
+                       record.previous()};
 }
 
 std::string encode_request(const RequestRecord& request) {

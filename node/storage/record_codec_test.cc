@@ -58,7 +58,8 @@ RC_GTEST_PROP(PlainRecord, HasTheBytesThatProtobufWrites, (bool is_marker)) {
       is_marker ? std::nullopt : std::optional(value),
       {},
       {},
-      WallMs{is_marker ? 0 : *rc::gen::element<std::int64_t>(0, 1, kMaxExpiresMs)}};
+      WallMs{is_marker ? 0 : *rc::gen::element<std::int64_t>(0, 1, kMaxExpiresMs)},
+      Hlc{is_marker ? 0 : *rc::gen::element<std::uint64_t>(0, kOwnTtl.bits, kMaxHlc.bits - 1)}};
   v1::ObjectRecord record;
   object_to_record({{version}, {}}, &record);
   const std::string bytes = seal(record.SerializeAsString());

@@ -84,11 +84,11 @@ ScanChunkReply Snapshots::read(Step& step, Partition partition, const ScanChunkR
     return in_state(request, SnapshotState::kLost);
   Held& held = it->second;
   held.read_at = step.now.mono;
-  const auto read_into = [&request](ScanChunkReply& chunk, const Replica& replica,
-                                    const storage::View& view) {
+  const auto read_into = [&](ScanChunkReply& chunk, const Replica& replica,
+                             const storage::View& view) {
     chunk.clock = replica.clock();
     chunk.floor = replica.state().floor;
-    return read_visible_range(keyspace_of(replica), view, request.from, request.end,
+    return read_visible_range(keyspace_of(replica), view, step.now.wall, request.from, request.end,
                               request.max_items, request.max_bytes, chunk.items, chunk.more);
   };
   ScanChunkReply reply = in_state(request, SnapshotState::kReady);

@@ -34,7 +34,7 @@ KeyIndex::KeyIndex(char kind) : first_(layout::ordered_prefix("", kind)), kind_(
 
 void KeyIndex::begin(State state) {
   state_ = state;
-  was_truncated_ |= state == State::kTruncated;
+  has_hidden_leaves_ |= state == State::kTruncated;
   changes_ = distinct_ = 0;
   changed_.clear();
   if (changed_.capacity() > kChangedBytesKept) changed_.shrink_to_fit();
@@ -62,7 +62,7 @@ void KeyIndex::remove_repeated() {
 }
 
 std::size_t KeyIndex::most_changes() const {
-  if (was_truncated_) return kMostChanges;
+  if (has_hidden_leaves_) return kMostChanges;
   return std::clamp(content == nullptr ? 0 : content->elements(), kFewChanges, kMostChanges);
 }
 
@@ -99,6 +99,15 @@ void KeyIndexes::invalidate(bool only_truncated) {
   for (KeyIndex& index : all_)
     if (!only_truncated || index.state() == KeyIndex::State::kTruncated)
       index.begin(KeyIndex::State::kInvalid);
+}
+
+void KeyIndexes::use_horizon(Hlc horizon) {
+  const bool has_moved = std::exchange(horizon_, horizon) != horizon;
+  for (KeyIndex& index : all_) {
+    if (horizon != Hlc{}) index.expect_hidden_leaves();
+    if (has_moved && index.state() == KeyIndex::State::kTracked)
+      index.begin(KeyIndex::State::kInvalid);
+  }
 }
 
 void KeyIndexes::erase_invalid() {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "node/base/hlc.h"
 
 namespace kv {
 
@@ -37,6 +38,9 @@ class KeyIndex {
   State state() const { return state_; }
   // Enters `state` with an empty list of changed leaves.
   void begin(State state);
+
+  // Says that a rebuild may have to skip many hidden leaves, so that more changes are worth tracking.
+  void expect_hidden_leaves() { has_hidden_leaves_ = true; }
 
   // Records a change if the leaf is of this kind. The index becomes invalid once applying the
   // changes would cost more than rebuilding it.
@@ -64,7 +68,7 @@ class KeyIndex {
   State state_ = State::kInvalid;
   const char kind_;
   // If true, a rebuild may have to skip many hidden leaves, however small the index is.
-  bool was_truncated_ = false;
+  bool has_hidden_leaves_ = false;
 };
 
 class KeyIndexes {
@@ -81,6 +85,10 @@ class KeyIndexes {
   // Makes all indexes invalid, or only the truncated ones.
   void invalidate(bool only_truncated);
 
+  // Must precede each use. Makes the indexes invalid if they were built under another horizon of the
+  // key (lifetime.h), which can move without a write.
+  void use_horizon(Hlc horizon);
+
   void erase_invalid();
   bool empty() const { return all_.empty(); }
   // Returns the heap memory in use.
@@ -88,6 +96,7 @@ class KeyIndexes {
 
  private:
   std::forward_list<KeyIndex> all_;
+  Hlc horizon_{};
 };
 
 }  // namespace kv

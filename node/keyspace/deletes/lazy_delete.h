@@ -3,10 +3,8 @@
 // A *lazy delete* is one write that stores the writer's replica clock. All versions of the key that
 // this clock covers are hidden at once, and garbage collection deletes them later, leaf by leaf.
 //
-// DEL of a large key writes a *final* lazy delete. A write to an expired key is preceded by a
-// *provisional* one, because another replica may have renewed the key concurrently. A provisional
-// delete *holds* while the expiry that caused it is stored, and no later expiry was set without
-// knowledge of the delete. Otherwise the key was alive, and its versions are visible again.
+// DEL of a large key writes a *final* lazy delete. Before format 3 there are also *provisional* ones
+// (node/keyspace/format2/provisional_deletes.h).
 #pragma once
 
 #include <optional>
@@ -22,13 +20,14 @@ namespace kv {
 struct Hidden {
   Clock seen;        // The dots that the delete's writer had processed.
   WallMs expired{};  // When the key expired, or 0 if a client deleted it.
+  Hlc horizon{};     // Earlier versions have expired (lifetime.h). A lazy delete has none.
   bool operator==(const Hidden&) const = default;
 
-  bool empty() const { return seen.empty(); }
+  bool empty() const { return seen.empty() && horizon == Hlc{}; }
   // Adds the versions of `other` to this set.
   void join(const Hidden& other);
-  // True if `seen` has the version, or if it continues a seen counter sum and was written before
-  // `expired`. A counter's reset is never hidden.
+  // True if the version precedes `horizon` or is in `seen`, or if it continues a seen counter sum and
+  // was written before `expired`. A counter's reset is never hidden.
   bool has(const Policy& policy, const Version& version) const;
   // Returns the dots of the object's hidden versions.
   Clock dots_in(const Policy& policy, const Object& object) const;
@@ -61,7 +60,7 @@ struct LazyDelete {
   WallMs at{};                  // The wall time of the latest write.
   bool is_provisional = false;  // At least one write is provisional.
 
-  // The results of the last evaluate().
+  // The results of the last evaluation.
   Hidden hidden{};
   std::optional<LazyDeleteWrite> holding{};  // The provisional write that holds and expired last.
   bool is_undecided = false;  // Writes that have yet to arrive decide whether some write holds.
@@ -69,9 +68,6 @@ struct LazyDelete {
   // Decodes the leaf. The result hides nothing until it is evaluated.
   static LazyDelete decode(std::string storage_key, const Object& object);
 
-  // Works out which writes hold. `expiries` is layout::all_expiries() of the key, including hidden
-  // ones, and is needed only if `is_provisional`. `clock` is the replica clock.
-  void evaluate(const Object& expiries, const Clock& clock);
   // True if `actor` made one of the writes.
   bool is_by(Actor actor) const;
   // Returns what the final writes of `actor` hide.

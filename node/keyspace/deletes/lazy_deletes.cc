@@ -6,6 +6,7 @@
 
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/keyspace/format2/provisional_deletes.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/storage/keys.h"
 
@@ -16,16 +17,14 @@ namespace {
 constexpr WallMs kLazyDeletesAt{1};
 static_assert(kLazyDeletesAt.ms < DueIndex::kFirstTime.ms);
 
-// The writer of a provisional delete decides it. Other replicas do so after this delay, in case that
-// node is gone.
-constexpr std::int64_t kPeersDecideAfterMs = 30'000;
-
-// Provisional deletes take memory and keep old versions until every replica has them. Beyond these
-// limits, for a partition and for one key, a write deletes an expired key for good.
-constexpr std::size_t kMaxLazyDeletes = 50'000;
-constexpr std::size_t kMaxLazyDeletesPerKey = 8;
-
 }  // namespace
+
+Hidden HiddenInLeaf::joined() const {
+  Hidden all;
+  if (of_key != nullptr) all = of_key->hidden;
+  if (flush != nullptr) all.join(flush->lazy_delete.hidden);
+  return all;
+}
 
 void HiddenInLeaf::erase_from(std::string_view leaf, Object& object) const {
   if (of_key != nullptr) of_key->hidden.erase_from(storage::policy_of(leaf), object);
@@ -185,20 +184,16 @@ absl::StatusOr<const Flush*> LazyDeletes::pending_flush(const storage::View& vie
 
 absl::Status LazyDeletes::evaluate(const storage::View& view, LazyDelete& lazy_delete) const {
   const std::string& leaf = lazy_delete.storage_key;
-  Object expiries;
+  Hidden hidden;
   if (lazy_delete.is_provisional) {
-    auto expiry = replica_.read(view, layout::beside(leaf, layout::kExpiryField));
-    if (!expiry.ok()) return expiry.status();
-    // Leaf `v` matters even in format 1: a peer that learned of the vote first may have stored an
-    // expiry there.
-    const auto strings = LeafReader(replica_, cache_).read_string_metadata(view, leaf);
-    if (!strings.ok()) return strings.status();
-    // An expiry that has yet to arrive may be in either leaf, so both must know it to be superseded.
-    if (replica_.voted_format() >= 2) expiry->context = expiry->context.intersect(strings->context);
-    expiries = layout::all_expiries(*std::move(expiry), *strings);
+    auto held =
+        format2::evaluate_provisional(replica_, LeafReader(replica_, cache_), view, lazy_delete);
+    if (!held.ok()) return held.status();
+    hidden = *std::move(held);
   }
-  const Hidden before = lazy_delete.hidden;
-  lazy_delete.evaluate(expiries, replica_.clock());
+  for (const LazyDeleteWrite& write : lazy_delete.writes)
+    if (!write.is_provisional()) hidden.join(write.hidden);
+  const Hidden before = std::exchange(lazy_delete.hidden, std::move(hidden));
   if (lazy_delete.hidden == before) return absl::OkStatus();
   if (!lazy_delete.hidden.empty() && lazy_delete.hidden.seen.covers(before.seen))
     truncate_indexes(view, lazy_delete);
@@ -221,9 +216,7 @@ void LazyDeletes::truncate_indexes(const storage::View& view, const LazyDelete& 
 void LazyDeletes::invalidate_key(std::string_view prefix) const {
   if (events_ == nullptr) return;
   cache_.invalidate_indexes({replica_.partition(), prefix});
-  LeafWatch& watch = events_->leaves;
-  for (const char kind : layout::kOrdered) watch.note(layout::ordered_prefix(prefix, kind));
-  if (watch.meter() != nullptr) watch.meter()->on_change_of_key(replica_.partition(), prefix);
+  events_->note_change_of_key(replica_.partition(), prefix);
 }
 
 // ---- Writes -------------------------------------------------------------------------------------
@@ -237,88 +230,6 @@ absl::StatusOr<Delta> LazyDeletes::delete_key(Transaction& tx, HlcClock& hlc,
   return replica_.write(tx, hlc,
                         {.key = layout::lazy_delete_key(database, name),
                          .value = encode_lazy_delete({known->hidden})});
-}
-
-bool LazyDeletes::may_delete_provisionally(const storage::Bucket& database,
-                                           const std::string& name) const {
-  if (KV_PLANTED(kExpiryCertain)) return false;
-  // A release without provisional deletes would apply the hidden expiry to the new key.
-  if (replica_.peers().empty() || !peers_without_provisional_.empty()) return false;
-  const LazyDelete* const known = find(storage::leaves_under(database, name, {}).from);
-  if (known == nullptr) return by_prefix_.size() < kMaxLazyDeletes;
-  std::set<std::pair<Actor, std::optional<Dot>>> distinct;
-  for (const LazyDeleteWrite& write : known->writes)
-    distinct.emplace(write.dot.actor, write.expiry);
-  return distinct.size() < kMaxLazyDeletesPerKey;
-}
-
-absl::StatusOr<Delta> LazyDeletes::delete_provisionally(Transaction& tx, HlcClock& hlc,
-                                                        const storage::Bucket& database,
-                                                        const std::string& name, Dot expiry,
-                                                        WallMs expired) {
-  return replica_.write(tx, hlc,
-                        {.key = layout::lazy_delete_key(database, name),
-                         .value = encode_lazy_delete({{replica_.clock(), expired}, expiry}),
-                         .token = Token{}});
-}
-
-// New writes overtake those that anti-entropy has yet to deliver. A replica that got the new expiry
-// without the delete would consider the key renewed, and its own next expiry would revive the old
-// contents for good. So the delete is repeated until every replica is known to have it.
-absl::Status LazyDeletes::repeat_provisional_delete(Transaction& tx, HlcClock& hlc,
-                                                    const storage::Bucket& database,
-                                                    const std::string& name,
-                                                    std::vector<Delta>& deltas) {
-  const LazyDelete* const known = find(storage::leaves_under(database, name, {}).from);
-  if (known == nullptr || !known->holding.has_value()) return absl::OkStatus();
-  const LazyDeleteWrite& holding = *known->holding;
-  const Dot command_start = deltas.empty() ? Dot{} : deltas.front().version.dot;
-  std::optional<Dot> first;
-  Clock repeats;
-  for (const LazyDeleteWrite& write : known->writes) {
-    if (write.dot.actor != replica_.actor() || write.at < holding.hidden.expired) continue;
-    const bool is_of_command =
-        command_start.actor == replica_.actor() && command_start.counter <= write.dot.counter;
-    if (is_of_command) return absl::OkStatus();
-    if (!first.has_value())
-      first = write.dot;
-    else if (write.expiry == holding.expiry && write.hidden == holding.hidden)
-      repeats.add(write.dot);
-  }
-  const auto has_first = [&](const auto& peer) { return peer.second.applied.contains(*first); };
-  if (first.has_value() && std::all_of(replica_.peers().begin(), replica_.peers().end(), has_first))
-    return absl::OkStatus();
-  auto delta = replica_.write(tx, hlc,
-                              {.key = known->storage_key,
-                               .value = encode_lazy_delete(holding),
-                               .token = Token{repeats, {}},
-                               .after = hlc_from_wall(holding.hidden.expired)});
-  if (!delta.ok()) return delta.status();
-  deltas.push_back(*std::move(delta));
-  return absl::OkStatus();
-}
-
-void LazyDeletes::set_peer_supports_provisional(NodeIndex peer, bool supports) {
-  if (supports)
-    peers_without_provisional_.erase(peer);
-  else
-    peers_without_provisional_.insert(peer);
-}
-
-// Deleting an element also deletes its hidden versions, so that it stays deleted if the key turns out
-// to be alive. Deleting an expiry affects only the visible one.
-Clock LazyDeletes::spared_by(std::string_view leaf, const KeyWrite& write,
-                             const Object& stored) const {
-  if (by_prefix_.empty() || write.token.has_value() || stored.versions.empty()) return {};
-  const LazyDelete* const known = find(storage::collection_prefix(leaf));
-  if (known == nullptr || !known->holding.has_value() || leaf == known->storage_key) return {};
-  const bool is_expiry = layout::is_expiry(leaf) || layout::is_expiry_binding(leaf);
-  Clock spared;
-  for (const Version& version : stored.versions)
-    if ((write.value.has_value() || is_expiry || version.until.ms != 0) &&
-        known->hidden.has(storage::policy_of(leaf), version))
-      spared.add(version.dot);
-  return spared;
 }
 
 absl::StatusOr<bool> LazyDeletes::is_worth_flush(const storage::View& view,
@@ -366,7 +277,7 @@ absl::StatusOr<std::size_t> LazyDeletes::collect_garbage(Transaction& tx, HlcClo
     if (budget == 0 || !status.ok()) break;
     LazyDelete& lazy_delete = entry.lazy_delete;
     const std::int64_t delay_ms =
-        lazy_delete.is_provisional ? kPeersDecideAfterMs : kPeersCleanUpAfterMs;
+        lazy_delete.is_provisional ? format2::kPeersDecideAfterMs : kPeersCleanUpAfterMs;
     if (!lazy_delete.is_by(replica_.actor()) && tx.wall.ms < lazy_delete.at.ms + delay_ms) continue;
     if (lazy_delete.is_provisional && !stable.covers(lazy_delete.dots)) {
       status = sweep_final(tx, hlc, entry, prefix, budget);
@@ -387,7 +298,9 @@ absl::StatusOr<std::size_t> LazyDeletes::collect_garbage(Transaction& tx, HlcClo
   }
   if (status.ok()) status = flushes_.sweep_all(tx, hlc, stable, budget, finished);
   for (const std::string& leaf : to_decide)
-    if (status.ok()) status = decide(tx, hlc, leaf);
+    if (status.ok())
+      status =
+          sweeper_.write(tx, hlc, format2::decision_on(*find(storage::collection_prefix(leaf))));
   for (const std::string& leaf : finished)
     if (status.ok()) status = sweeper_.write(tx, hlc, {.key = leaf});
   if (!status.ok()) return status;
@@ -407,17 +320,6 @@ absl::Status LazyDeletes::sweep_final(Transaction& tx, HlcClock& hlc, Entry& ent
   entry.has_swept_final = true;
   entry.progress = {};
   return absl::OkStatus();
-}
-
-// A delete that is still undecided will stay so. It is withdrawn, and the key's expiries alone apply.
-absl::Status LazyDeletes::decide(Transaction& tx, HlcClock& hlc, const std::string& leaf) {
-  const LazyDelete& lazy_delete = *find(storage::collection_prefix(leaf));
-  Hidden deleted = lazy_delete.is_undecided ? Hidden{} : lazy_delete.hidden;
-  for (const LazyDeleteWrite& write : lazy_delete.writes)
-    if (!write.is_provisional()) deleted.join(write.hidden);
-  KeyWrite decision{.key = leaf};
-  if (!deleted.empty()) decision.value = encode_lazy_delete({deleted});
-  return sweeper_.write(tx, hlc, std::move(decision));
 }
 
 }  // namespace kv

@@ -1,9 +1,7 @@
 // The lazy deletes (lazy_delete.h) and flushes (flushes.h) of one replica. This class writes them,
 // tells readers what they hide, and removes them when they have done their work.
 //
-// While a delete is provisional, nothing that it hides is deleted or overwritten. Once every replica
-// has it, no concurrent renewal can still arrive, and it is made final or withdrawn. A final delete
-// is swept (sweeper.h), and is removed when every replica has the sweep's deletes.
+// A final delete is swept (sweeper.h), and is removed when every replica has the sweep's deletes.
 //
 // All deletes are kept in memory. The first call that takes a view loads them; until then the other
 // calls know of none. Every `leaf` is a storage key, and every `name` is the name of a Redis key as
@@ -14,7 +12,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +33,8 @@ struct HiddenInLeaf {
   const LazyDelete* of_key = nullptr;
   const Flush* flush = nullptr;
 
+  // Returns what the two hide together.
+  Hidden joined() const;
   // Removes the hidden versions from the leaf's object.
   void erase_from(std::string_view leaf, Object& object) const;
   // True if one of the two deletes hides every value of the leaf's object.
@@ -68,6 +67,8 @@ class LazyDeletes {
                                             const std::string& name) const;
   // Returns what was hidden at the last evaluation. It reads nothing.
   HiddenInLeaf last_hidden_in_leaf(std::string_view leaf) const;
+  // Returns the number of keys that have a lazy delete.
+  std::size_t keys() const { return by_prefix_.size(); }
   // False if no key has a lazy delete and no flush is pending.
   bool may_hide() const { return !by_prefix_.empty() || flushes_.has_pending(); }
 
@@ -84,23 +85,6 @@ class LazyDeletes {
   // Deletes all versions of the key that this replica knows, by one write.
   absl::StatusOr<Delta> delete_key(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
                                    const std::string& name);
-
-  // True if the replica has peers, all of them understand provisional deletes, and neither the key
-  // nor the partition has reached its limit of lazy deletes.
-  // Precondition: hidden_in_key() was called for the key.
-  bool may_delete_provisionally(const storage::Bucket& database, const std::string& name) const;
-  // Hides all known versions of a key that expired at `expired`, by the version with dot `expiry`.
-  absl::StatusOr<Delta> delete_provisionally(Transaction& tx, HlcClock& hlc,
-                                             const storage::Bucket& database,
-                                             const std::string& name, Dot expiry, WallMs expired);
-  // Must precede each new expiry of a key. Writes the key's provisional delete again if a peer could
-  // otherwise mistake that expiry for a concurrent renewal. Appends to `deltas`, which holds the
-  // command's writes so far. Precondition: hidden_in_key() was called for the key.
-  absl::Status repeat_provisional_delete(Transaction& tx, HlcClock& hlc,
-                                         const storage::Bucket& database, const std::string& name,
-                                         std::vector<Delta>& deltas);
-  // Records whether a peer's release understands provisional deletes. By default it does.
-  void set_peer_supports_provisional(NodeIndex peer, bool supports);
 
   // True if the voted format has flushes, and the database has more than `few` leaves here or is
   // being swept. Otherwise the caller should delete it key by key.
@@ -121,8 +105,6 @@ class LazyDeletes {
 
   // ---- For the replica's observer -------------------------------------------------------------------
 
-  // Returns the provisionally hidden versions of `stored` that the write must not supersede.
-  Clock spared_by(std::string_view leaf, const KeyWrite& write, const Object& stored) const;
   // Follows a change of any object, before it is stored.
   void note_change(storage::WriteBatch& batch, const ObjectChange& change);
   // Forgets all deletes, because the replica has discarded its data.
@@ -146,7 +128,7 @@ class LazyDeletes {
   void erase(std::string_view leaf);
   // Returns the delete of the key with this prefix, or null.
   LazyDelete* find(std::string_view prefix) const;
-  // Evaluates the delete against the key's stored expiries.
+  // Works out what the delete hides, and updates the key's indexes if that has changed.
   absl::Status evaluate(const storage::View& view, LazyDelete& lazy_delete) const;
 
   // Reduces the key's cached indexes to the leaves that survive the delete.
@@ -157,8 +139,6 @@ class LazyDeletes {
   // Sweeps what this replica's final writes hide, in a key that also has provisional ones.
   absl::Status sweep_final(Transaction& tx, HlcClock& hlc, Entry& entry, const std::string& prefix,
                            std::size_t& budget);
-  // Replaces the writes in a leaf `D` by one final write, or by none if they hide nothing.
-  absl::Status decide(Transaction& tx, HlcClock& hlc, const std::string& leaf);
 
   Replica& replica_;
   KeyCache& cache_;
@@ -171,7 +151,6 @@ class LazyDeletes {
   mutable Flushes flushes_;
 
   OvertakenSums overtaken_;
-  std::set<NodeIndex> peers_without_provisional_;
 };
 
 }  // namespace kv

@@ -25,13 +25,16 @@ std::string whole_name_key(const std::string& expiry_leaf) {
 }  // namespace
 
 absl::StatusOr<FieldExpiry::Field> FieldExpiry::read(const storage::View& view,
-                                                     const std::string& leaf) const {
+                                                     const std::string& leaf, Hlc horizon) const {
   auto expiries = lazy_deletes_.read_undeleted(view, leaf);
   if (!expiries.ok()) return expiries.status();
   auto values =
       lazy_deletes_.read_undeleted(view, layout::field_value_beside(leaf, PolicyKind::kRegister));
   if (!values.ok()) return values.status();
   Field field{*std::move(expiries), *std::move(values)};
+  const auto is_hidden = [&](const Version& version) { return version.hlc < horizon; };
+  field.has_hidden_expiries = std::erase_if(field.expiries.versions, is_hidden) > 0;
+  std::erase_if(field.values.versions, is_hidden);
   const Version* effective = layout::effective_field_expiry(field.expiries, field.values);
   if (effective != nullptr) {
     field.effective = effective->dot;
@@ -41,7 +44,7 @@ absl::StatusOr<FieldExpiry::Field> FieldExpiry::read(const storage::View& view,
 }
 
 absl::Status FieldExpiry::bind(const storage::View& view, KeyWrite& write) const {
-  const auto field = read(view, write.key);
+  const auto field = read(view, write.key, write.expired_before);
   if (!field.ok()) return field.status();
   if (write.value.has_value()) write.value->append(layout::binding_to(field->values));
   Clock& replaced = write.token.emplace().context;
@@ -60,7 +63,7 @@ absl::Status FieldExpiry::bind(const storage::View& view, KeyWrite& write) const
 void FieldExpiry::on_due(Transaction& tx, const std::string& leaf, WallMs at) {
   // A barrier that is written to the leaf schedules its expiry again. It is reported only once.
   if (events_ != nullptr && events_->wants_expired && !queue_.may_be_queued(tx.view, leaf, at)) {
-    const auto field = read(tx.view, leaf);
+    const auto field = read(tx.view, leaf, keys_.horizon(tx.view, leaf, at).value_or(Hlc{}));
     if (field.ok() && queue_.scheduled_at({field->expires, field->effective.actor}) == at)
       events_->expired.push_back({replica_.partition(), leaf, field->expires == at});
   }
@@ -92,8 +95,11 @@ absl::Status FieldExpiry::delete_if_expired(Transaction& tx, HlcClock& hlc, cons
   if (!hidden.ok()) return hidden.status();
   // The expiries that a provisional delete hides may become visible again.
   if (hidden->of_key != nullptr && hidden->of_key->is_provisional) return retry_later();
-  const auto field = read(tx.view, leaf);
+  const auto horizon = keys_.horizon(tx.view, leaf, pass.now);
+  if (!horizon.ok()) return horizon.status();
+  const auto field = read(tx.view, leaf, *horizon);
   if (!field.ok()) return field.status();
+  if (field->has_hidden_expiries) return retry_later();  // So may these, if the key was renewed.
   Clock past;
   WallMs latest{};
   for (const Version& expiry : field->expiries.versions) {

@@ -9,6 +9,7 @@
 
 #include "node/keyspace/deletes/lazy_deletes.h"
 #include "node/keyspace/expiry/expiry_queue.h"
+#include "node/keyspace/expiry/key_expiry.h"
 #include "node/keyspace/keyspace_events.h"
 #include "node/replica/replica.h"
 
@@ -17,18 +18,24 @@ namespace kv {
 class FieldExpiry {
  public:
   // `events` may be null.
-  FieldExpiry(Replica& replica, const LazyDeletes& lazy_deletes, ExpiryQueue& queue,
-              KeyspaceEvents* events)
-      : replica_(replica), lazy_deletes_(lazy_deletes), queue_(queue), events_(events) {}
+  FieldExpiry(Replica& replica, const LazyDeletes& lazy_deletes, const KeyExpiry& keys,
+              ExpiryQueue& queue, KeyspaceEvents* events)
+      : replica_(replica),
+        lazy_deletes_(lazy_deletes),
+        keys_(keys),
+        queue_(queue),
+        events_(events) {}
 
-  // The versions of one hash field that no lazy delete hides.
+  // The versions of one hash field that neither a lazy delete nor the key's `horizon` hides.
   struct Field {
     Object expiries;
-    Object values;     // The values that were set. Increments are in another leaf.
-    Dot effective{};   // The dot of the expiry that applies to the visible value.
-    WallMs expires{};  // The time of that expiry, or 0 if none applies.
+    Object values;                     // The values that were set. Increments are in another leaf.
+    Dot effective{};                   // The dot of the expiry that applies to the visible value.
+    WallMs expires{};                  // The time of that expiry, or 0 if none applies.
+    bool has_hidden_expiries = false;  // The horizon hides further expiries.
   };
-  absl::StatusOr<Field> read(const storage::View& view, const std::string& leaf) const;
+  absl::StatusOr<Field> read(const storage::View& view, const std::string& leaf,
+                             Hlc horizon = {}) const;
 
   // Completes a write to a field's expiry leaf. Appends the dot of the visible value to the write's
   // value, and sets its token to the expiries that it replaces.
@@ -49,6 +56,7 @@ class FieldExpiry {
 
   Replica& replica_;
   const LazyDeletes& lazy_deletes_;
+  const KeyExpiry& keys_;
   ExpiryQueue& queue_;
   KeyspaceEvents* const events_;
 };

@@ -1,68 +1,88 @@
 #include "node/keyspace/expiry/key_expiry.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
 #include "node/keyspace/deletes/sweeper.h"
+#include "node/keyspace/format2/expired_keys.h"
 #include "node/keyspace/layout/key_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
+#include "node/ring/topology.h"
 
 namespace kv {
 namespace {
 
-// The versions that are deleted with an expired key.
-struct ExpiredVersions {
-  // Later versions were written without knowledge of the expiry, and stay.
-  std::int64_t last_written_ms;
-  Dot effective_expiry;
-  Clock expiry_leaf{};  // The versions of leaf `e`. They all go, with their bindings in leaf `E`.
+// The most deletions that are remembered while they wait for other replicas. Others start anew.
+constexpr std::size_t kMaxWaitingDeletions = 4096;
+// The most leaves that one step reads just to find out whether a key exists.
+constexpr std::size_t kLeavesToFindSurvivor = 64;
 
-  Clock dots_in(std::string_view leaf, const Object& object) const {
-    Clock dots;
-    for (const Version& version : object.versions)
-      if (version.hlc.wall_ms() <= last_written_ms || version.dot == effective_expiry ||
-          (layout::is_expiry_binding(leaf) &&
-           expiry_leaf.contains({version.dot.actor, version.dot.counter + 1})))
-        dots.add(version.dot);
-    return dots;
-  }
-};
+// True if the record is in leaf `T`, has no future deadline, and overrides no stored string.
+bool may_be_garbage(const TtlRecord& record, const StoredTtls& ttls, WallMs now) {
+  const auto is_overridden_by_it = [&](const TtlRecord& other) {
+    return is_overridden(other, {&record, 1});
+  };
+  return record.leaf == layout::kTtlField && record.deadline_ms <= now.ms &&
+         std::ranges::none_of(ttls.records, is_overridden_by_it);
+}
 
 }  // namespace
 
-bool KeyExpiry::Expiries::are_due(WallMs time) const {
-  const auto is_due = [&](const Version& expiry) {
-    const std::int64_t at = layout::due_ms(expiry.value.value_or(""));
-    return at != 0 && at <= time.ms;
+bool has_ttl_records(const Replica& replica) { return replica.voted_format() >= kMergeFormat; }
+
+absl::StatusOr<StoredTtls> KeyExpiry::read(const storage::View& view, std::string_view leaf,
+                                           bool only_in_string) const {
+  const auto hidden = lazy_deletes_.hidden_in_leaf(view, leaf);
+  if (!hidden.ok()) return hidden.status();
+  const auto read_leaf = [&](const layout::LeafName& each) -> absl::StatusOr<std::string_view> {
+    if (only_in_string && each.name != layout::kStringLeaf.name) return std::string_view();
+    return leaves_.peek(view, layout::beside(leaf, each.name.front()));
   };
-  if (effective.has_value()) return is_due(*effective);
-  return !all.versions.empty() && std::all_of(all.versions.begin(), all.versions.end(), is_due);
+  StoredTtls ttls;
+  const absl::Status status = ttls.read(replica_, leaves_, hidden->joined(), read_leaf);
+  if (!status.ok()) return status;
+  return ttls;
 }
 
-absl::StatusOr<KeyExpiry::Expiries> KeyExpiry::read(const storage::View& view,
-                                                    std::string_view leaf) const {
-  auto expiry = lazy_deletes_.read_undeleted(view, layout::beside(leaf, layout::kExpiryField));
-  if (!expiry.ok()) return expiry.status();
-  auto strings = leaves_.read_string_metadata(view, leaf);
-  if (!strings.ok()) return strings.status();
-  const std::string string_leaf = layout::beside(leaf, layout::kStringField);
-  const auto hidden = lazy_deletes_.hidden_in_leaf(view, string_leaf);
-  if (!hidden.ok()) return hidden.status();
-  hidden->erase_from(string_leaf, *strings);
+absl::StatusOr<Lifetime> KeyExpiry::lifetime(const storage::View& view, std::string_view prefix,
+                                             const StoredTtls& ttls, WallMs now) const {
+  Lifetime life = lifetime_at(ttls.records, now.ms);
+  const Hlc base = ttls.latest_string.value_or(kMaxHlc);
+  // If the string holds the only TTL, the writers of its segments knew it.
+  const bool knew_ttl =
+      ttls.records.size() == 1 && ttls.records.front().dot == ttls.latest_string_dot;
+  if (base >= life.horizon || !ttls.may_have_segments || knew_ttl || !has_ttl_records(replica_))
+    return life;
+  const std::string segments = layout::segments_of(ttls.latest_string_dot);
+  absl::Status decoded;
+  const absl::Status scanned =
+      leaves_.visit_records(view, prefix, segments, storage::prefix_end(segments),
+                            [&](std::string_view, std::string_view record) {
+                              const auto segment = leaves_.decode_metadata(record);
+                              decoded = segment.status();
+                              if (!segment.ok() || greatest_hlc(*segment) < life.horizon)
+                                return segment.ok();
+                              life.horizon = base;
+                              life.passed = {};
+                              return false;
+                            });
+  decoded.Update(scanned);
+  if (!decoded.ok()) return decoded;
+  return life;
+}
 
-  Expiries expiries{layout::all_expiries(*std::move(expiry), *strings), {}};
-  absl::Status status;
-  const Version* effective = layout::effective_expiry(expiries.all, *strings, [&] {
-    auto bindings =
-        lazy_deletes_.read_undeleted(view, layout::beside(leaf, layout::kExpiryBindingField));
-    status = bindings.status();
-    return bindings.ok() ? *std::move(bindings) : Object{};
-  });
-  if (!status.ok()) return status;
-  if (effective != nullptr) expiries.effective = *effective;
-  return expiries;
+absl::StatusOr<Hlc> KeyExpiry::horizon(const storage::View& view, std::string_view leaf,
+                                       WallMs now) const {
+  if (!has_ttl_records(replica_)) return Hlc{};
+  const auto ttls = read(view, leaf);
+  if (!ttls.ok()) return ttls.status();
+  const auto life = lifetime(view, storage::collection_prefix(leaf), *ttls, now);
+  if (!life.ok()) return life.status();
+  return life->horizon;
 }
 
 void KeyExpiry::on_due(Transaction& tx, const std::string& leaf, WallMs at) {
@@ -74,110 +94,147 @@ void KeyExpiry::report(const storage::View& view, const std::string& leaf, WallM
   const std::string expiry_leaf = layout::beside(leaf, layout::kExpiryField);
   // Any write to the leaf, such as a barrier, schedules its expiry again. It is reported only once.
   if (queue_.may_be_queued(view, expiry_leaf, at)) return;
-  const auto expiries = read(view, expiry_leaf);
-  if (!expiries.ok() || !expiries->effective.has_value()) return;
-  const bool is_overridden = layout::is_string(leaf) && expiries->effective->until.ms == 0;
-  if (is_overridden) return;
-  const std::int64_t expires_ms = layout::expiry_ms(expiries->effective->value.value_or(""));
-  if (expires_ms == at.ms || expires_ms + kPeersExpireAfterMs == at.ms)
-    events_->expired.push_back({replica_.partition(), expiry_leaf, expires_ms == at.ms});
+  const auto ttls = read(view, leaf);
+  if (!ttls.ok()) return;
+  const Lifetime::Deadline passed = lifetime_at(ttls->records, at.ms).passed;
+  if (passed.ms == 0 || leaf != layout::beside(leaf, passed.leaf)) return;
+  if (passed.ms == at.ms || passed.ms + kPeersExpireAfterMs == at.ms)
+    events_->expired.push_back({replica_.partition(), expiry_leaf, passed.ms == at.ms});
 }
 
 absl::Status KeyExpiry::delete_if_expired(Transaction& tx, HlcClock& hlc, const ExpiryPass& pass,
                                           const std::string& leaf, std::size_t& budget) {
-  const auto unfinished = unfinished_.extract(leaf);
-  const auto expiries = read(tx.view, leaf);
-  if (!expiries.ok()) return expiries.status();
-  if (!expiries->are_due(pass.until)) return absl::OkStatus();  // The key was renewed.
-  if (!is_confirmed(pass, *expiries)) {
-    queue_.enqueue(tx.batch, leaf, pass.now);
-    return absl::OkStatus();
+  auto earlier = unfinished_.extract(leaf);
+  const auto ttls = read(tx.view, leaf);
+  if (!ttls.ok()) return ttls.status();
+  const auto found = lifetime(tx.view, storage::collection_prefix(leaf), *ttls, pass.until);
+  if (!found.ok()) return found.status();
+  const Lifetime& life = *found;
+  const bool has_idle_records =
+      !ttls->old.leaf.empty() || std::ranges::any_of(ttls->records, [&](const TtlRecord& each) {
+        return each.leaf == layout::kTtlField && each.deadline_ms <= pass.until.ms;
+      });
+  if (!life.hides_versions() && !has_idle_records) return absl::OkStatus();  // The key was renewed.
+
+  Deletion deletion{pass.until, life.horizon, ttls->dots()};
+  if (!earlier.empty() && (!earlier.mapped().next.empty() || !is_confirmed(pass, deletion))) {
+    deletion = std::move(earlier.mapped());
+    deletion.horizon = std::min(deletion.horizon, life.horizon);
   }
-  if (!expiries->effective.has_value()) return delete_stale_expiries(tx, hlc, leaf);
-  std::string_view from = storage::collection_prefix(leaf);
-  if (!unfinished.empty() && unfinished.mapped().expiry == expiries->effective->dot)
-    from = unfinished.mapped().next;
-  return delete_leaves(tx, hlc, pass, leaf, *expiries, from, budget);
+  const auto retry_at = [&](WallMs at) {
+    queue_.enqueue(tx.batch, leaf, at);
+    return absl::OkStatus();
+  };
+  if (!is_confirmed(pass, deletion)) {
+    if (unfinished_.size() < kMaxWaitingDeletions) unfinished_.emplace(leaf, std::move(deletion));
+    return retry_at(pass.now);
+  }
+  const auto has_more = delete_contents(tx, hlc, leaf, deletion, budget);
+  if (!has_more.ok()) return has_more.status();
+  if (*has_more) {
+    unfinished_.emplace(leaf, std::move(deletion));
+    return retry_at(pass.until);
+  }
+  if (deletion.horizon != life.horizon) return retry_at(pass.now);  // More has expired meanwhile.
+
+  if (life.hides_versions() && ttls->latest_string.has_value()) {
+    const auto strings = leaves_.read_string_metadata(tx.view, leaf);
+    if (!strings.ok()) return strings.status();
+    const absl::Status status = delete_versions(tx, hlc, layout::beside(leaf, layout::kStringField),
+                                                *strings, life.horizon, budget);
+    if (!status.ok()) return status;
+  }
+  if (life.has_ended() && events_ != nullptr) ++events_->expired_keys;
+  if (!has_idle_records) return absl::OkStatus();
+  spend_budget(budget, kLeafCost);
+  return delete_records(tx, hlc, pass, leaf, deletion);
 }
 
-bool KeyExpiry::is_confirmed(const ExpiryPass& pass, const Expiries& expiries) const {
+bool KeyExpiry::is_confirmed(const ExpiryPass& pass, const Deletion& deletion) const {
   if (KV_PLANTED(kExpiredUnheard)) return true;
-  const Clock dots = dots_of(expiries.all);
-  if (replica_.peers().empty() || replica_.pruned().covers(dots)) return true;
-  const bool by_majority = pass.grace.has_value() && expiries.are_due(pass.confirmed_by_majority) &&
-                           queue_.is_settled_at_majority(*pass.grace, dots);
+  if (replica_.peers().empty() || replica_.pruned().covers(deletion.records)) return true;
+  const bool by_majority = pass.grace.has_value() && deletion.at <= pass.confirmed_by_majority &&
+                           queue_.is_settled_at_majority(*pass.grace, deletion.records);
   if (by_majority) KV_MARK(kExpiredByMajority);
   return by_majority;
 }
 
-absl::Status KeyExpiry::delete_stale_expiries(Transaction& tx, HlcClock& hlc,
-                                              const std::string& leaf) {
-  for (const char field : {layout::kExpiryField, layout::kExpiryBindingField}) {
-    const std::string key = layout::beside(leaf, field);
-    const auto object = lazy_deletes_.read_undeleted(tx.view, key);
-    if (!object.ok()) return object.status();
-    if (object->versions.empty()) continue;
-    const absl::Status written = replica_.clean_up(tx, hlc, {.key = key});
-    if (!written.ok()) return written;
-  }
-  return absl::OkStatus();
-}
-
-absl::Status KeyExpiry::delete_leaves(Transaction& tx, HlcClock& hlc, const ExpiryPass& pass,
-                                      const std::string& leaf, const Expiries& expiries,
-                                      std::string_view from, std::size_t& budget) {
-  const Version& expiry = *expiries.effective;
-  const WallMs at{layout::expiry_ms(expiry.value.value_or(""))};
-  if (at.ms == 0) return absl::OkStatus();  // PERSIST has cancelled the expiry.
+absl::StatusOr<bool> KeyExpiry::delete_contents(Transaction& tx, HlcClock& hlc,
+                                                const std::string& leaf, Deletion& deletion,
+                                                std::size_t& budget) {
+  const storage::KeyRange key = layout::siblings_of(leaf);
+  const auto deleted = lazy_deletes_.hidden_in_leaf(tx.view, leaf);
+  if (!deleted.ok()) return deleted.status();
+  Hidden hidden = deleted->joined();
+  hidden.horizon = deletion.horizon;
+  const bool only_searches = deletion.horizon == Hlc{};
+  const std::size_t most =
+      std::min(budget / kLeafCost + 1, only_searches ? kLeavesToFindSurvivor : SIZE_MAX);
   std::vector<Item> items;
   bool more = false;
-  absl::Status status = replica_.read_range(tx.view, from, layout::siblings_of(leaf).end,
-                                            budget / kLeafCost + 1, kMaxValueBytes, items, more);
+  absl::Status status = replica_.read_range(tx.view, std::max(key.from, deletion.next), key.end,
+                                            most, kMaxValueBytes, items, more);
   if (!status.ok()) return status;
-  if (std::any_of(items.begin(), items.end(),
-                  [&](const Item& item) { return queue_.may_be_recreated(item.object, at); })) {
-    queue_.enqueue(tx.batch, leaf, pass.now);
-    return absl::OkStatus();
-  }
-
-  // A write's timestamp is ahead of its writer's clock by less than twice the skew.
-  ExpiredVersions expired{at.ms + 2 * max_clock_skew_ms(hlc), expiry.dot};
-  for (const Version& each : expiries.all.versions)
-    if (each.until.ms == 0) expired.expiry_leaf.add(each.dot);
-  const auto delete_from = [&](const std::string& key, const Object& object) {
-    const Clock dots = expired.dots_in(key, object);
-    if (dots.empty()) return absl::OkStatus();
-    spend_budget(budget, kLeafCost);
-    return replica_.clean_up(tx, hlc, {.key = key, .token = Token{dots, {}}});
-  };
-  // A string that holds the expiry goes after the other values. The bindings then go last of all,
-  // because they keep the expiries of other strings from applying.
-  const bool is_in_string = expiry.until.ms != 0;
   for (const Item& item : items) {
     spend_budget(budget, 1);
-    // A lazy delete must stay as long as the leaves that it hides.
-    if (item.key == leaf || layout::is_lazy_delete(item.key)) continue;
-    if (is_in_string && (layout::is_string(item.key) || layout::is_expiry_binding(item.key)))
-      continue;
-    status = delete_from(item.key, item.object);
+    const char field = item.key[key.from.size()];
+    if (!layout::holds_contents(field)) continue;
+    deletion.has_survivors |=
+        field != layout::kSegmentField &&
+        std::ranges::any_of(item.object.versions, [&](const Version& each) {
+          return is_value(each) && !hidden.has(storage::policy_of(item.key), each);
+        });
+    if (layout::is_string(item.key)) continue;
+    status = delete_versions(tx, hlc, item.key, item.object, deletion.horizon, budget);
     if (!status.ok()) return status;
   }
-  if (more) {
-    unfinished_[leaf] = {expiry.dot, storage::next_key(items.back().key)};
-    queue_.enqueue(tx.batch, leaf, pass.until);
-    return absl::OkStatus();
-  }
+  if (more) deletion.next = storage::next_key(items.back().key);
+  return more && !(only_searches && deletion.has_survivors);
+}
 
-  const auto delete_register = [&](char field) {
-    const std::string key = layout::beside(leaf, field);
-    const auto object = replica_.read(tx.view, key);
-    return object.ok() ? delete_from(key, *object) : object.status();
-  };
-  if (is_in_string) status = delete_register(layout::kStringField);
-  if (status.ok() && !expired.expiry_leaf.empty())
-    status = replica_.clean_up(tx, hlc, {.key = leaf, .token = Token{expired.expiry_leaf, {}}});
-  if (status.ok() && events_ != nullptr) ++events_->expired_keys;
-  return status.ok() && is_in_string ? delete_register(layout::kExpiryBindingField) : status;
+absl::Status KeyExpiry::delete_versions(Transaction& tx, HlcClock& hlc, const std::string& leaf,
+                                        const Object& object, Hlc horizon, std::size_t& budget) {
+  Clock dots = Hidden{{}, {}, horizon}.dots_in(storage::policy_of(leaf), object);
+  if (dots.empty()) return absl::OkStatus();
+  spend_budget(budget, kLeafCost);
+  return replica_.clean_up(
+      tx, hlc, {.key = leaf, .token = Token{std::move(dots), {}}, .expired_before = horizon});
+}
+
+absl::Status KeyExpiry::delete_records(Transaction& tx, HlcClock& hlc, const ExpiryPass& pass,
+                                       const std::string& leaf, const Deletion& deletion) {
+  const auto ttls = read(tx.view, leaf);
+  if (!ttls.ok()) return ttls.status();
+  Clock garbage;
+  Clock expiries;
+  std::vector<TtlRecord> rest;
+  for (const TtlRecord& record : ttls->records) {
+    const bool is_idle = may_be_garbage(record, *ttls, pass.until);
+    if (is_idle && deletion.records.contains(record.dot) && record.deadline_ms <= deletion.at.ms) {
+      garbage.add(record.dot);
+      if (record.kind == TtlRecord::Kind::kExpired) expiries.add(record.dot);
+      continue;
+    }
+    rest.push_back(record);
+    if (is_idle) queue_.enqueue(tx.batch, leaf, pass.now);
+  }
+  const std::string ttl_leaf = layout::beside(leaf, layout::kTtlField);
+  const Lifetime with = lifetime_at(ttls->records, pass.until.ms);
+  const Lifetime without = lifetime_at(rest, pass.until.ms);
+  const bool may_exist = deletion.has_survivors || !rest.empty();
+  if (may_exist && (without.deadline.ms != with.deadline.ms || without.horizon > with.horizon)) {
+    garbage = std::move(expiries);
+    // The key may live by a former deadline, which has not been scheduled.
+    if (with.deadline.ms != 0 && !with.since.has_value())
+      queue_.schedule(tx.batch, ttl_leaf, {WallMs{with.deadline.ms}, with.deadline.dot.actor});
+  }
+  if (ttls->old.is_garbage(deletion.at) && deletion.records.covers(ttls->old.leaf)) {
+    const absl::Status status =
+        format2::delete_stale_expiries(replica_, lazy_deletes_, tx, hlc, leaf);
+    if (!status.ok()) return status;
+  }
+  if (garbage.empty()) return absl::OkStatus();
+  return replica_.clean_up(tx, hlc, {.key = ttl_leaf, .token = Token{std::move(garbage), {}}});
 }
 
 }  // namespace kv

@@ -1,23 +1,29 @@
-// Reads the expiries of one replica's Redis keys, and deletes expired keys when ExpiryQueue allows it.
+// Deletes the expired versions of one replica's Redis keys when ExpiryQueue allows it, and then the TTL
+// records that are no longer needed.
 //
-// A key is deleted by ordinary writes that name the versions they have seen, so concurrent writes
-// survive. A large key takes several steps. Its expiry goes last, and hides the rest until then.
-// Every `leaf` is a storage key. Not thread-safe.
+// It deletes by ordinary writes that name the versions they have seen, so concurrent writes survive.
+// It never writes a record, which would compete with a client's. A large key takes several steps, and
+// its records hide the rest until then. Every `leaf` is a storage key. Not thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 
 #include "node/keyspace/deletes/lazy_deletes.h"
 #include "node/keyspace/expiry/expiry_queue.h"
+#include "node/keyspace/expiry/lifetime.h"
+#include "node/keyspace/expiry/stored_ttls.h"
 #include "node/keyspace/keyspace_events.h"
 #include "node/keyspace/leaf_reader.h"
 #include "node/replica/replica.h"
 
 namespace kv {
+
+// True if the replica's cluster has voted for the format that has TTL records. Until then the classes
+// in node/keyspace/format2 write and delete, and a key expires as a whole.
+bool has_ttl_records(const Replica& replica);
 
 class KeyExpiry {
  public:
@@ -30,24 +36,23 @@ class KeyExpiry {
         queue_(queue),
         events_(events) {}
 
-  // The expiries of one key that no lazy delete hides.
-  struct Expiries {
-    Object all;                        // See layout::all_expiries().
-    std::optional<Version> effective;  // See layout::effective_expiry().
+  // Returns the records of the key that `leaf` belongs to, without loading the key into the cache.
+  // `only_in_string` saves reads for a caller that knows the key to have no leaf `T` or `e`.
+  absl::StatusOr<StoredTtls> read(const storage::View& view, std::string_view leaf,
+                                  bool only_in_string = false) const;
+  // Returns lifetime_at() for the key with this prefix, except that a string does not expire if one of
+  // its segments was written after the horizon.
+  absl::StatusOr<Lifetime> lifetime(const storage::View& view, std::string_view prefix,
+                                    const StoredTtls& ttls, WallMs now) const;
+  // Returns the timestamp before which the versions of the key of `leaf` are hidden at `now`.
+  absl::StatusOr<Hlc> horizon(const storage::View& view, std::string_view leaf, WallMs now) const;
 
-    // True if the effective expiry is due by `time`, even if it was cancelled. Without an effective
-    // one, true if there are others and all of them are due. Garbage collection then examines the key.
-    bool are_due(WallMs time) const;
-  };
-  // Returns the expiries of the key that `leaf` belongs to.
-  absl::StatusOr<Expiries> read(const storage::View& view, std::string_view leaf) const;
-
-  // Handles the expiry in leaf `e` or `v` that was scheduled for `at`. Queues the key for deletion,
-  // and reports it in KeyspaceEvents::expired unless the expiry has been replaced.
+  // Handles the record in `leaf` that was scheduled for `at`. Queues the key under its leaf `e`, and
+  // reports it in KeyspaceEvents::expired if it has expired by that record.
   void on_due(Transaction& tx, const std::string& leaf, WallMs at);
 
-  // Deletes as much as `budget` allows of the key whose leaf `e` is `leaf`, unless it was renewed.
-  // Queues the key again if leaves remain, or if it has to wait for other replicas.
+  // Deletes as much as `budget` allows of the garbage in the key that is queued as `leaf`. Queues the
+  // key again if some remains, or if it has to wait for other replicas.
   absl::Status delete_if_expired(Transaction& tx, HlcClock& hlc, const ExpiryPass& pass,
                                  const std::string& leaf, std::size_t& budget);
 
@@ -55,29 +60,37 @@ class KeyExpiry {
   void clear() { unfinished_.clear(); }
 
  private:
+  // The deletion of what had expired in one key at one moment. It waits only for the records of that
+  // moment, since a key that is renewed often always has some that are not stable.
+  struct Deletion {
+    WallMs at;
+    Hlc horizon;
+    Clock records;
+    std::string next{};  // The storage key at which it resumes, or empty before it has begun.
+    bool has_survivors = false;  // It has passed a visible value.
+  };
+
   // The reporting half of on_due().
   void report(const storage::View& view, const std::string& leaf, WallMs at) const;
-  // True if enough replicas are known to have all of these expiries.
-  bool is_confirmed(const ExpiryPass& pass, const Expiries& expiries) const;
-  // Deletes the key's leaves `e` and `E`, whose expiries belong to values that have been replaced.
-  absl::Status delete_stale_expiries(Transaction& tx, HlcClock& hlc, const std::string& leaf);
-  // Deletes the next leaves of an expired key, starting at the storage key `from`.
-  absl::Status delete_leaves(Transaction& tx, HlcClock& hlc, const ExpiryPass& pass,
-                             const std::string& leaf, const Expiries& expiries,
-                             std::string_view from, std::size_t& budget);
+  // True if enough replicas have the deletion's records, so that no renewal can still arrive.
+  bool is_confirmed(const ExpiryPass& pass, const Deletion& deletion) const;
+  // Deletes the expired versions in the next leaves, except those that can hold records. Returns true
+  // if leaves remain.
+  absl::StatusOr<bool> delete_contents(Transaction& tx, HlcClock& hlc, const std::string& leaf,
+                                       Deletion& deletion, std::size_t& budget);
+  // Deletes the versions of one leaf that precede the horizon.
+  absl::Status delete_versions(Transaction& tx, HlcClock& hlc, const std::string& leaf,
+                               const Object& object, Hlc horizon, std::size_t& budget);
+  // Deletes the records without which the key lives just as long, once its expired versions are gone.
+  absl::Status delete_records(Transaction& tx, HlcClock& hlc, const ExpiryPass& pass,
+                              const std::string& leaf, const Deletion& deletion);
 
   Replica& replica_;
   const LeafReader& leaves_;
   const LazyDeletes& lazy_deletes_;
   ExpiryQueue& queue_;
   KeyspaceEvents* const events_;
-
-  struct Unfinished {
-    Dot expiry;        // The version by which the key expired.
-    std::string next;  // The storage key at which the delete resumes.
-  };
-  // The keys that are partly deleted, by the storage key of their leaf `e`.
-  std::map<std::string, Unfinished> unfinished_;
+  std::map<std::string, Deletion> unfinished_;  // By the name under which the key is queued.
 };
 
 }  // namespace kv

@@ -7,7 +7,6 @@
 
 #include "node/base/hash.h"
 #include "node/base/limits.h"
-#include "node/base/simulation.h"
 #include "node/keyspace/layout/field_layout.h"
 #include "node/storage/record_codec.h"
 
@@ -24,28 +23,6 @@ bool is_register(std::string_view storage_key, char field) {
          storage::collection_prefix(storage_key).size() + end.size() == storage_key.size();
 }
 
-// Returns the version in `object` that has the dot before that of `version`, or null.
-const Version* before(const Version& version, const Object& object) {
-  const Dot dot{version.dot.actor, version.dot.counter - 1};
-  const auto found = std::find_if(object.versions.begin(), object.versions.end(),
-                                  [&](const Version& each) { return each.dot == dot; });
-  return found == object.versions.end() ? nullptr : &*found;
-}
-
-bool begins_with(const Version& expiry, char first) {
-  return expiry.value.has_value() && expiry.value->starts_with(first);
-}
-
-// True if `other` overrides `expiry`, when both apply to the same string.
-bool yields_to(const Version& expiry, const Version& other) {
-  const auto rank = [](const Version& each) {
-    if (each.until.ms != 0) return 0;
-    return begins_with(each, '-') ? 1 : 2;
-  };
-  if (KV_PLANTED(kSetTimeNotOverridden) && rank(expiry) * rank(other) == 0) return rank(other) == 0;
-  return rank(expiry) != rank(other) ? rank(expiry) < rank(other) : is_earlier(expiry, other);
-}
-
 }  // namespace
 
 std::string ordered_prefix(std::string_view key, char kind) {
@@ -56,6 +33,7 @@ std::string ordered_prefix(std::string_view key, char kind) {
   return is_part ? prefix.append({'\1', kind}) : prefix;
 }
 
+bool is_ttl(std::string_view storage_key) { return is_register(storage_key, kTtlField); }
 bool is_expiry(std::string_view storage_key) { return is_register(storage_key, kExpiryField); }
 bool is_expiry_binding(std::string_view storage_key) {
   return is_register(storage_key, kExpiryBindingField);
@@ -107,37 +85,6 @@ WallMs due_time(std::string_view storage_key, std::string_view value, WallMs unt
 std::string beside(std::string_view storage_key, char field) {
   return std::string(storage::collection_prefix(storage_key)) +
          std::string{field, '\0', '\0', static_cast<char>(PolicyKind::kRegister)};
-}
-
-Object all_expiries(Object expiry, const Object& strings) {
-  for (const Version& set : strings.versions)
-    if (set.until.ms != 0)
-      expiry.versions.push_back({.dot = set.dot,
-                                 .hlc = set.hlc,
-                                 .value = std::to_string(set.until.ms),
-                                 .until = set.until});
-  sort_by_dot(expiry.versions);
-  return expiry;
-}
-
-const Version* effective_expiry(const Object& expiries, const Object& strings,
-                                absl::FunctionRef<Object()> read_bindings) {
-  const Version* visible = latest_of(strings.versions);
-  const bool has_string = visible != nullptr;
-  std::optional<Object> bindings;
-  const auto applies = [&](const Version& expiry) {
-    if (expiry.until.ms != 0) return has_string && expiry.dot == visible->dot;
-    if (begins_with(expiry, '0')) return !has_string;
-    if (const Version* set = before(expiry, strings); set != nullptr) return set == &*visible;
-    if (!bindings.has_value()) bindings = read_bindings();
-    const Version* binding = before(expiry, *bindings);
-    return binding == nullptr || (has_string && binding->value == to_string(visible->dot));
-  };
-  const Version* effective = nullptr;
-  for (const Version& expiry : expiries.versions)
-    if ((effective == nullptr || yields_to(*effective, expiry)) && applies(expiry))
-      effective = &expiry;
-  return effective;
 }
 
 std::uint64_t digest_of_version(Dot dot) { return stable_hash(to_string(dot)); }

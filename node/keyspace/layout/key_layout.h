@@ -3,9 +3,10 @@
 // followed by the leaf's *name*. The first field of the leaf's path says what it holds:
 //
 //   D              register           the key's lazy deletes (lazy_delete.h)
-//   E              register           the expiry's *binding*: the dot of the string that it is for
+//   E              register           before format 3, the dot of the string that leaf `e` is for
 //   N, name        register           the full name of a field or member that is stored abbreviated
-//   e              register           the key's expiry, in milliseconds since 1970
+//   T              register           the key's TTL records (ttl_record.h)
+//   e              register           before format 3, and in scans: the key's expiry (stored_expiry.h)
 //   h, field       register, counter  a hash field: the value that was set, and its increments
 //   h, field, t    register           the expiry of that field (field_layout.h)
 //   l, position    register           an element of a list
@@ -17,19 +18,6 @@
 //
 // So concurrent writes merge as they do in a map. If they leave a key with leaves of several types, a
 // string wins, and otherwise the type whose letter comes first.
-//
-// An expiry applies to the string that its writer saw, and not to one that was set concurrently. From
-// format 2 on, SET k v EX 10 stores it in the version of `v` (Version::until). An expiry in leaf `e`
-// overrides that one. A command writes leaf `e` directly after another leaf. So the version whose dot
-// precedes that of the expiry tells what the expiry applies to:
-//
-//   a version of v   that string, as after SET k v EX 10 in format 1
-//   a version of E   the string that the binding names, as after EXPIRE k 10
-//   neither          if the value has a leading zero, a key without a set string, such as a hash or a
-//                    counter; otherwise any contents, which is what the earliest releases stored
-//
-// A negative number in leaf `e` cancels the expiry in `v`, as PERSIST does. It loses to a concurrent
-// EXPIRE, just as the delete of an expiry does.
 #pragma once
 
 #include <array>
@@ -39,7 +27,6 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/functional/function_ref.h"
 #include "node/storage/collections.h"
 
 namespace kv::layout {
@@ -47,6 +34,7 @@ namespace kv::layout {
 // The first fields of the paths above. The capitals sort before all leaves that determine a type.
 constexpr char kLazyDeleteField = 'D';
 constexpr char kExpiryBindingField = 'E';
+constexpr char kTtlField = 'T';
 constexpr char kExpiryField = 'e';
 constexpr char kStringField = 'v';
 constexpr char kSegmentField = 'w';
@@ -56,6 +44,9 @@ constexpr char kSetField = 's';
 constexpr char kStreamField = 'x';
 constexpr char kSortedField = 'z';
 constexpr char kNameField = 'N';
+
+// True if the leaves with this first field hold a key's data, rather than its TTL or lazy deletes.
+constexpr bool holds_contents(char field) { return field == kNameField || field > kExpiryField; }
 
 // The name of a stream's first part, and the first letters of the names of its entries and groups.
 constexpr char kStreamSummary[] = "#";
@@ -71,7 +62,8 @@ std::string ordered_prefix(std::string_view key, char kind);
 inline bool is_redis(std::string_view storage_key) {
   return PolicyKind{storage_key.front()} == PolicyKind::kRedis;
 }
-// True if the storage key is that of the register `e`, `E` or `v`, respectively.
+// True if the storage key is that of the register `T`, `e`, `E` or `v`, respectively.
+bool is_ttl(std::string_view storage_key);
 bool is_expiry(std::string_view storage_key);
 bool is_expiry_binding(std::string_view storage_key);
 bool is_string(std::string_view storage_key);
@@ -102,15 +94,6 @@ std::string flushed_prefix(std::string_view flush_key);
 
 // Returns the storage key of the register `field` in the key that `storage_key` belongs to.
 std::string beside(std::string_view storage_key, char field);
-
-// Returns all expiries of a key, given its leaves `e` and `v`. These are the versions of `e`, and
-// one more for each string that has its own expiry, with that string's dot and `until`.
-Object all_expiries(Object expiry, const Object& strings);
-
-// Returns the one of all_expiries() that applies to the key's visible contents, or null.
-// `read_bindings` returns the key's leaf `E`, and is called at most once.
-const Version* effective_expiry(const Object& expiries, const Object& strings,
-                                absl::FunctionRef<Object()> read_bindings);
 
 // The ranges [from, end) of leaf names that WATCH compares. They omit the entries of a stream,
 // because each change of those also changes an earlier part.

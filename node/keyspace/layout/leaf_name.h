@@ -27,7 +27,9 @@ struct TopLevelLeaf {
 // The string that was assigned to the key, and the sum of the increments to it.
 constexpr LeafName kStringLeaf = TopLevelLeaf<kStringField>::kName;
 constexpr LeafName kIncrementLeaf = TopLevelLeaf<kStringField, PolicyKind::kCounter>::kName;
-// The key's expiry, and the dot of the string that this expiry applies to.
+// The key's TTL records.
+constexpr LeafName kTtlLeaf = TopLevelLeaf<kTtlField>::kName;
+// Before format 3: the key's expiry, and the dot of the string that this expiry applies to.
 constexpr LeafName kExpiryLeaf = TopLevelLeaf<kExpiryField>::kName;
 constexpr LeafName kExpiryBindingLeaf = TopLevelLeaf<kExpiryBindingField>::kName;
 

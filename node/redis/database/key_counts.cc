@@ -28,7 +28,7 @@ absl::Status count_key(const DatabaseView& keys, const std::string& stored,
     }
   }
   if (!key.view().status().ok()) return key.view().status();
-  // What a provisional delete hides may return without a change of the key (keyspace/deletes/lazy_deletes.h).
+  // What a provisional delete hides may return without a change of the key (provisional_deletes.h).
   if (key.view().deletes().is_provisional) count.until_ms = INT64_MIN;
   return absl::OkStatus();
 }

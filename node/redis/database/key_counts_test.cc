@@ -86,6 +86,7 @@ TEST(KeyCounts, FollowTheClockBothWays) {
 TEST(KeyCounts, AKeyReturnsWhenAWriteToAnotherKeyVoidsItsProvisionalEnd) {
   Database a(0, 2, 2048, {.width = 1});
   Database b(1, 2);
+  for (Database* db : {&a, &b}) db->replica().reopen(2);
   for (const char* line : {"HSET k old 1", "SET m v"}) {
     a.run(line);
     b.apply(a.deltas());

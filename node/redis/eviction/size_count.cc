@@ -94,7 +94,10 @@ void SizeCount::on_resize(std::string_view storage_key, const LeafWatch::Resize&
   if (eviction_ == Eviction::kVolatileLru && resize.due.ms != 0) rank = now_.ms;
   if (eviction_ == Eviction::kVolatileTtl && resize.due.ms != 0) rank = resize.due.ms;
   const std::size_t before = bytes();
-  ranges_->note_resize(storage_key, resize, rank);
+  // TTL records do not count, because one outlives its key for a moment and cannot be evicted.
+  ranges_->note_resize(storage_key,
+                       layout::is_ttl(storage_key) ? LeafWatch::Resize{0, 0, resize.due} : resize,
+                       rank);
   const std::size_t owed = debt_ + bytes() - std::min(debt_ + bytes(), before);
   debt_ = std::min<std::size_t>(owed, bytes() - std::min<std::size_t>(bytes(), max_bytes_));
 }
@@ -150,9 +153,10 @@ absl::Status SizeCount::add_key(const DatabaseView& keys, std::span<const Item> 
   std::string name = shown_key(view.stored_name());
   const bool is_cut_off = survey.range.from.starts_with(storage::collection_prefix(first.key)) &&
                           survey.range.from != storage::collection_prefix(first.key);
-  const std::int64_t expires_ms = is_cut_off ? view.stored_expiry().ms : view.expiry_in(leaves);
+  if (!is_cut_off) view.take_ttls_from(leaves);
+  const std::int64_t expires_ms = view.lifetime().deadline.ms;
   if (!view.status().ok()) return view.status();
-  const bool is_expired = view.has_expired(expires_ms);
+  const bool is_expired = view.lifetime().has_ended();
   if (is_cut_off) survey.size.begins_expired = is_expired;
   survey.ends_expired = is_expired;
 
@@ -160,9 +164,10 @@ absl::Status SizeCount::add_key(const DatabaseView& keys, std::span<const Item> 
   std::int64_t written_ms = 0;
   bool has_time = false;  // only the range with the time has to look at it again
   for (const Item& leaf : leaves) {
-    if (layout::is_lazy_delete(leaf.key)) continue;
+    has_time |= layout::is_ttl(leaf.key);
+    if (layout::is_lazy_delete(leaf.key) || layout::is_ttl(leaf.key)) continue;
     survey.size.stored += bytes_of_leaf(leaf);
-    if (!is_expired) live += bytes_of_leaf(leaf, &view);
+    if (!is_expired || view.hidden().horizon != Hlc{}) live += bytes_of_leaf(leaf, &view);
     written_ms = std::max(written_ms, greatest_hlc(leaf.object).wall_ms());
     has_time |= layout::is_expiry(leaf.key) || layout::is_string(leaf.key);
   }

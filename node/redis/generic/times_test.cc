@@ -104,7 +104,8 @@ TEST(Times, ARangeOfTheLeafOfTimesAloneHasIt) {
   std::vector<Item> items;
   bool more = false;
   ASSERT_TRUE(db.with_keys([&](const DatabaseView& keys) {
-    return read_visible_range(keys.keyspace, keys.view, range.from, range.end, 9, 999, items, more)
+    return read_visible_range(keys.keyspace, keys.view, keys.now, range.from, range.end, 9, 999,
+                              items, more)
         .ok();
   }));
   ASSERT_EQ(items.size(), 1U);
@@ -114,6 +115,7 @@ TEST(Times, ARangeOfTheLeafOfTimesAloneHasIt) {
 TEST(Times, AKeyThatIsDeletedInStepsDoesNotGetTheTimeOfAnotherString) {
   Database a(0, 2);
   Database b(1, 2);
+  for (Database* db : {&a, &b}) db->replica().reopen(2);
   a.run("SET k a EX 100");
   b.apply(a.deltas());
   a.run("PERSIST k");

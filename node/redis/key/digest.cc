@@ -61,14 +61,21 @@ std::uint64_t digest_of_collection(Key& key, char kind) {
   return digest;
 }
 
+// Garbage collection deletes TTL records, which is no change of the key. So only their result counts.
+std::uint64_t digest_of_ttl(KeyView& view) {
+  const Lifetime::Deadline& deadline = view.lifetime().deadline;
+  if (deadline.ms == 0 || !has_ttl_records(view.keyspace().replica())) return 0;
+  return view.type() == KeyType::kNone ? 0 : layout::digest_of_version(deadline.dot);
+}
+
 }  // namespace
 
 std::uint64_t watch_digest(Key& key) {
   KeyView& view = key.view();
   if (view.is_expired()) return 0;
+  std::uint64_t digest = digest_of_ttl(view);
   if (const auto stored = view.stored_digest(); stored.has_value())
-    return *stored - digest_of_other_segments(view);
-  std::uint64_t digest = 0;
+    return digest + *stored - digest_of_other_segments(view);
   for (const char field : {layout::kExpiryField, layout::kStringField})
     digest += digest_of_range(view, view.leaves_under({layout::field_of(field)}));
   digest += digest_of_range(view, visible_segments(view));

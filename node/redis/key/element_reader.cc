@@ -6,6 +6,7 @@
 
 #include "node/redis/key/leaves.h"
 #include "node/redis/key/names.h"
+#include "proto/shared/fixed_point.h"
 
 namespace kv::redis {
 namespace {

@@ -6,6 +6,7 @@
 #include "node/keyspace/layout/field_layout.h"
 #include "node/redis/key/leaves.h"
 #include "node/redis/table/arguments.h"
+#include "proto/shared/fixed_point.h"
 
 namespace kv::redis {
 
@@ -24,6 +25,8 @@ const Order& KeyOrders::of(char kind) {
   const auto again = [&](Order& into, std::string_view leaf) { read_again(kind, into, leaf); };
   KeyCache& cache = view_.keyspace().cache();
   const KeyCache::Name key = cache_name();
+  if (pinned_ == nullptr) pinned_ = cache.indexes(key);
+  pinned_->use_horizon(view_.hidden().horizon);
   const Order* order = shared_->current({cache, key, kind, some, again}, pinned_, at_once_);
   if (order != nullptr && view_.status().ok()) return *order;
   if (!view_.status().ok()) cache.invalidate_indexes(key);

@@ -6,85 +6,76 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "node/base/simulation.h"
+#include "node/keyspace/expiry/ttl_writer.h"
+#include "node/keyspace/format2/expiry_writer.h"
 #include "node/keyspace/layout/field_layout.h"
 
 namespace kv::redis {
 namespace {
 
-// True if `name`, a dot as to_string() gives it, names a write that the replica has not processed.
-bool is_unprocessed(const Replica& replica, const std::string& name) {
-  const std::size_t colon = name.find(':');
-  Dot dot;
-  return colon != std::string::npos && absl::SimpleHexAtoi(name.substr(0, colon), &dot.actor.id) &&
-         absl::SimpleAtoi(name.substr(colon + 1), &dot.counter) && !replica.clock().contains(dot);
-}
-
-bool holds_key_expiry(const std::string& leaf) {
-  return layout::is_expiry(leaf) || layout::is_expiry_binding(leaf);
-}
+// While a replica is away, a key may expire and be written again many times. Each time adds a version.
+constexpr std::size_t kMaxExpiredVersions = 8;
 
 }  // namespace
 
 absl::Status KeyWriter::apply(bool may_split) {
   if (!view_.status().ok()) return view_.status();
-  buffer_.finish();
-  const bool is_cleared = buffer_.is_cleared();
-  if (!is_cleared && !buffer_.has_pending()) return view_.status();
-  // The new writes must not revive expired leaves, nor an expiry that was set concurrently with a
-  // delete of the key.
-  const bool exists = view_.type() != KeyType::kNone;
-  const bool has_leftovers = !exists && view_.stored_expiry().has_any;
-  const bool must_delete = is_cleared && (exists || has_leftovers || view_.has_expired_fields() ||
-                                          view_.is_provisionally_deleted());
-  absl::Status status = view_.status();
-  if (status.ok() && must_delete) status = delete_key();
-  if (status.ok() && !is_cleared && has_leftovers) status = hide_leftovers();
-  if (status.ok() && buffer_.writes_ttl() && view_.is_provisionally_deleted())
-    status = keyspace_.lazy_deletes().repeat_provisional_delete(tx_, hlc_, view_.database(),
-                                                                view_.stored_name(), deltas_);
+  KeyChange& change = buffer_.finish();
+  if (!change.is_cleared && change.writes.empty() && !change.expiry.has_value())
+    return view_.status();
+  const auto delete_contents = [this] { return delete_key(); };
+  if (!has_ttl_records(target_.keyspace.replica())) {
+    const absl::Status status =
+        format2::ExpiryWriter(view_, target_).prepare(change, delete_contents);
+    return status.ok() ? write_first_batch(may_split) : status;
+  }
+  TtlWriter ttl(view_, target_);
+  absl::Status status = ttl.prepare(change, buffer_.bases_to_delete() != nullptr, delete_contents);
+  if (status.ok()) status = write_first_batch(may_split);
+  return status.ok() ? ttl.finish() : status;
+}
+
+absl::Status KeyWriter::resume(std::vector<LeafWrite> rest) {
+  buffer_.restore_pending(std::move(rest));
+  TtlWriter ttl(view_, target_);
+  const absl::Status status = write_batch(batch_size_);
+  return status.ok() && has_ttl_records(target_.keyspace.replica()) ? ttl.finish() : status;
+}
+
+absl::Status KeyWriter::write_first_batch(bool may_split) {
+  absl::Status status;
   // Without the strings that have lost, later commands have less to read.
-  if (const Clock* bases = buffer_.bases_to_delete(); status.ok() && bases != nullptr)
-    status =
-        write({.key = view_.storage_key(layout::kStringLeaf.name), .token = Token{*bases, {}}});
+  if (const Clock* bases = buffer_.bases_to_delete(); bases != nullptr)
+    status = target_.write(
+        {.key = view_.storage_key(layout::kStringLeaf.name), .token = Token{*bases, {}}});
   if (status.ok()) status = write_batch(may_split && buffer_.may_split() ? batch_size_ : kNoLimit);
   if (status.ok() && buffer_.has_unbound_segments()) status = write_unbound_segments();
   return status;
 }
 
-absl::Status KeyWriter::resume(std::vector<LeafWrite> rest) {
-  buffer_.restore_pending(std::move(rest));
-  return write_batch(batch_size_);
-}
-
-absl::Status KeyWriter::append(absl::StatusOr<Delta>&& delta) {
-  if (!delta.ok()) return delta.status();
-  deltas_.push_back(*std::move(delta));
-  return absl::OkStatus();
-}
-
-absl::Status KeyWriter::write(KeyWrite&& write) {
-  return append(keyspace_.replica().write(tx_, hlc_, std::move(write)));
-}
-
 absl::Status KeyWriter::write_batch(std::size_t most) {
+  if (!buffer_.has_pending()) return absl::OkStatus();
+  // Even if this node's clock is behind, the writes must fall within the key's current life.
+  const Hlc earliest = view_.lifetime().since.value_or(view_.hidden().horizon);
   for (LeafWrite& each : buffer_.take_batch(most)) {
     KeyWrite next{.key = std::move(each.leaf),
                   .value = std::move(each.value),
-                  .after = each.after,
-                  .until = each.until};
-    const absl::Status prepared = layout::is_field_expiry(next.key) ? prepare_field_expiry(next)
-                                  : holds_key_expiry(next.key)      ? prepare_key_expiry(next)
-                                                                    : delete_hidden_sums(next.key);
-    if (!prepared.ok()) return prepared;
-    if (absl::Status written = write(std::move(next)); !written.ok()) return written;
+                  .after = std::max(each.after, earliest),
+                  .until = each.until,
+                  .ttl_origin = each.ttl_origin,
+                  .preference = each.preference};
+    absl::Status status = delete_hidden_sums(next.key);
+    if (status.ok()) status = limit_expired_versions(next.key);
+    if (status.ok()) status = prepare(next);
+    if (status.ok()) status = target_.write(std::move(next));
+    if (!status.ok()) return status;
   }
   return absl::OkStatus();
 }
 
 absl::Status KeyWriter::write_unbound_segments() {
-  const auto base = std::find_if(deltas_.rbegin(), deltas_.rend(),
+  const auto base = std::find_if(target_.deltas.rbegin(), target_.deltas.rend(),
                                  [](const Delta& each) { return layout::is_string(each.key); });
   buffer_.bind_segments(base->version.dot);
   return write_batch(kNoLimit);
@@ -95,9 +86,13 @@ absl::Status KeyWriter::write_unbound_segments() {
 absl::Status KeyWriter::delete_key() {
   std::vector<std::string> leaves;
   bool is_large = view_.may_hide_many();
+  const bool has_expired = view_.hidden().horizon != Hlc{};
   std::string buffer;
   const auto collect = [&](std::string_view leaf, std::string_view record) {
-    if (!view_.value_in(layout::policy_named(leaf), record, buffer).has_value())
+    if (leaf == layout::kTtlLeaf.name) return true;
+    const layout::LeafName name{leaf, layout::policy_named(leaf)};
+    if (!view_.value_in(name.policy, record, buffer).has_value() &&
+        !(has_expired && view_.may_have_value(name)))
       return view_.status().ok();
     is_large = leaves.size() == batch_size_;
     if (!is_large) leaves.push_back(view_.storage_key(leaf));
@@ -115,80 +110,57 @@ absl::Status KeyWriter::delete_key() {
   if (!view_.status().ok()) return view_.status();
   for (std::string& leaf : leaves) {
     KeyWrite removal{.key = std::move(leaf)};
-    if (holds_key_expiry(removal.key)) view_.record_error(prepare_key_expiry(removal));
-    if (layout::is_field_expiry(removal.key)) view_.record_error(prepare_field_expiry(removal));
+    view_.record_error(prepare(removal));
     if (!view_.status().ok()) return view_.status();
-    if (absl::Status written = write(std::move(removal)); !written.ok()) return written;
+    if (absl::Status written = target_.write(std::move(removal)); !written.ok()) return written;
   }
   if (!is_large) return absl::OkStatus();
-  absl::Status status =
-      append(keyspace_.lazy_deletes().delete_key(tx_, hlc_, view_.database(), view_.stored_name()));
+  absl::Status status = target_.append(target_.keyspace.lazy_deletes().delete_key(
+      target_.tx, target_.hlc, view_.database(), view_.stored_name()));
   if (status.ok()) view_.invalidate_deletes();
   return status;
 }
 
-// Another replica may have renewed the key, so its leaves are hidden instead of deleted if possible.
-absl::Status KeyWriter::hide_leftovers() {
-  const KeyView::StoredExpiry& expiry = view_.stored_expiry();
-  // Expiries without effect must stay: they may apply to a string that has yet to arrive.
-  if (expiry.ms == 0 && keyspace_.replica().voted_format() >= 2) return view_.status();
-  LazyDeletes& deletes = keyspace_.lazy_deletes();
-  if (view_.is_expired() &&
-      deletes.may_delete_provisionally(view_.database(), view_.stored_name())) {
-    absl::Status status = append(deletes.delete_provisionally(
-        tx_, hlc_, view_.database(), view_.stored_name(), expiry.dot, WallMs{expiry.ms}));
-    if (status.ok()) view_.invalidate_deletes();
-    return status;
-  }
-  if (view_.is_expired() || !view_.is_provisionally_deleted()) return delete_key();
-  for (const layout::LeafName& leaf : {layout::kExpiryLeaf, layout::kExpiryBindingLeaf}) {
-    if (!view_.has_value(leaf)) continue;
-    if (absl::Status written = write({.key = view_.storage_key(leaf.name)}); !written.ok())
-      return written;
-  }
-  return view_.status();
-}
-
 absl::Status KeyWriter::delete_hidden_sums(const std::string& leaf) {
-  if (view_.hidden().empty() || !storage::policy_of(leaf).adds()) return view_.status();
-  const Hidden* const deleted =
-      view_.is_provisionally_deleted() ? view_.deletes().flushed : &view_.hidden();
+  const HiddenInKey& deletes = view_.deletes();
+  if (deletes.hidden.seen.empty() || !storage::policy_of(leaf).adds()) return view_.status();
+  const Hidden* const deleted = deletes.is_provisional ? deletes.flushed : &deletes.hidden;
   if (deleted == nullptr) return view_.status();
-  const auto object = keyspace_.replica().read(tx_.view, leaf);
+  const auto object = target_.keyspace.replica().read(target_.tx.view, leaf);
   if (!object.ok()) return object.status();
-  const Clock sums = deleted->dots_in(storage::policy_of(leaf), *object);
-  return sums.empty() ? absl::OkStatus() : write({.key = leaf, .token = Token{sums, {}}});
+  const Clock sums =
+      Hidden{deleted->seen, deleted->expired}.dots_in(storage::policy_of(leaf), *object);
+  return sums.empty() ? absl::OkStatus() : target_.write({.key = leaf, .token = Token{sums, {}}});
 }
 
 // ---- Expiries -----------------------------------------------------------------------------------
 
-// An EXPIRE can arrive before the string that it applies to. The write must spare that expiry, or the
-// string would never expire. It spares provisionally deleted versions too.
-absl::Status KeyWriter::prepare_key_expiry(KeyWrite& write) {
-  const Replica& replica = keyspace_.replica();
-  const bool is_provisional = view_.is_provisionally_deleted();
-  const auto bindings =
-      replica.read(tx_.view, layout::beside(write.key, layout::kExpiryBindingField));
-  if (!bindings.ok()) return bindings.status();
-  Clock spared;  // An expiry has the dot that follows its binding's.
-  for (const Version& binding : bindings->versions)
-    if (is_unprocessed(replica, binding.value.value_or("")))
-      spared.add_run({binding.dot.actor, binding.dot.counter, binding.dot.counter + 1});
-  if (spared.empty()) return absl::OkStatus();
-  const auto stored = replica.read(tx_.view, write.key);
-  if (!stored.ok()) return stored.status();
-  if (is_provisional) spared.join(view_.hidden().dots_in(storage::policy_of(write.key), *stored));
-  write.token = Token{dots_of(*stored).minus(spared), {}};
-  return absl::OkStatus();
+absl::Status KeyWriter::limit_expired_versions(const std::string& leaf) {
+  const Hlc horizon = view_.hidden().horizon;
+  if (horizon == Hlc{}) return absl::OkStatus();
+  const auto object = target_.keyspace.replica().read(target_.tx.view, leaf);
+  if (!object.ok()) return object.status();
+  Clock expired = Hidden{{}, {}, horizon}.dots_in(storage::policy_of(leaf), *object);
+  if (expired.count() <= kMaxExpiredVersions) return absl::OkStatus();
+  // The new reset of a counter takes in the earlier ones, which would pile up too.
+  for (const Version& version : object->versions)
+    if (is_reset(version)) expired.add(version.dot);
+  return target_.write({.key = leaf, .token = Token{expired, {}}, .expired_before = horizon});
+}
+
+absl::Status KeyWriter::prepare(KeyWrite& write) {
+  write.expired_before = view_.hidden().horizon;
+  if (layout::is_field_expiry(write.key)) return prepare_field_expiry(write);
+  return format2::ExpiryWriter(view_, target_).spare_early_expiries(write);
 }
 
 // The write also removes the expiries of values that earlier commands have deleted. A peer may have
 // missed such a delete, and would show the value without its expiry. So the delete is repeated first.
 absl::Status KeyWriter::prepare_field_expiry(KeyWrite& expiry) {
-  const Replica& replica = keyspace_.replica();
-  const absl::Status bound = keyspace_.field_expiry().bind(tx_.view, expiry);
+  const Replica& replica = target_.keyspace.replica();
+  const absl::Status bound = target_.keyspace.field_expiry().bind(target_.tx.view, expiry);
   if (!bound.ok() || !expiry.token.has_value() || expiry.token->context.empty()) return bound;
-  const auto stored = replica.read(tx_.view, expiry.key);
+  const auto stored = replica.read(target_.tx.view, expiry.key);
   if (!stored.ok()) return stored.status();
   Clock deleted;
   for (const Version& version : stored->versions)
@@ -197,14 +169,15 @@ absl::Status KeyWriter::prepare_field_expiry(KeyWrite& expiry) {
       deleted.add(*value);
   std::string leaf = layout::field_value_beside(expiry.key, PolicyKind::kRegister);
   // This command's own write of the value travels with the TTL. Only the field's name comes between.
-  for (const Delta& own : std::span(deltas_).last(std::min<std::size_t>(deltas_.size(), 2)))
+  for (const Delta& own :
+       std::span(target_.deltas).last(std::min<std::size_t>(target_.deltas.size(), 2)))
     if (own.key == leaf) deleted = deleted.minus(own.context);
   if (deleted.empty()) return absl::OkStatus();
-  const auto values = replica.read(tx_.view, leaf);
+  const auto values = replica.read(target_.tx.view, leaf);
   if (!values.ok()) return values.status();
   deleted = deleted.minus(dots_of(*values));
   if (deleted.empty()) return absl::OkStatus();
-  return write({.key = std::move(leaf), .token = Token{deleted, {}}});
+  return target_.write({.key = std::move(leaf), .token = Token{deleted, {}}});
 }
 
 }  // namespace kv::redis

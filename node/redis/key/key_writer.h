@@ -1,8 +1,7 @@
 // Stores the buffered changes of one key (write_buffer.h) in its replica.
 //
-// It adds the writes that keep deleted or expired data from coming back: it deletes a cleared key,
-// and hides what is left of an expired one. A new expiry does not supersede an expiry whose value
-// this replica has not received yet. A writer is made for one call. Not thread-safe.
+// It adds the writes that keep deleted or expired data from coming back, and has TtlWriter
+// (ttl_writer.h) store the key's TTL. A writer is made for one call. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -24,10 +23,7 @@ class KeyWriter {
       : view_(key.view()),
         buffer_(key.writes()),
         batch_size_(key.orders().small_key_leaves()),
-        keyspace_(keyspace),
-        tx_(tx),
-        hlc_(hlc),
-        deltas_(deltas) {}
+        target_{keyspace, tx, hlc, deltas} {}
 
   // Stores the changes. If the view's status is an error, returns that and stores nothing.
   //
@@ -38,9 +34,8 @@ class KeyWriter {
   absl::Status resume(std::vector<LeafWrite> rest);
 
  private:
-  // Appends the delta of a successful write, or returns the error of a failed one.
-  absl::Status append(absl::StatusOr<Delta>&& delta);
-  absl::Status write(KeyWrite&& write);
+  // Stores the first batch, with the deletes of strings and the segments that belong to it.
+  absl::Status write_first_batch(bool may_split);
   // Stores about `most` pending writes.
   absl::Status write_batch(std::size_t most);
   // Stores the segments of a string that this command has just assigned.
@@ -48,23 +43,20 @@ class KeyWriter {
 
   // Deletes a small key leaf by leaf, and a large one by a lazy delete.
   absl::Status delete_key();
-  // Disposes of what is still stored of an absent key, before the key is written again.
-  absl::Status hide_leftovers();
   // A counter leaf stores a running total for each actor. Deletes the totals that a lazy delete or a
   // flush hides, so that the next increment starts from 0.
   absl::Status delete_hidden_sums(const std::string& leaf);
+  // Deletes the leaf's expired versions if it has too many to keep them for a concurrent renewal.
+  absl::Status limit_expired_versions(const std::string& leaf);
 
-  // These decide which stored versions a write of a key's expiry, or of a field's, supersedes.
-  absl::Status prepare_key_expiry(KeyWrite& write);
+  // Decide which stored versions a write supersedes: any write, and that of a field's expiry.
+  absl::Status prepare(KeyWrite& write);
   absl::Status prepare_field_expiry(KeyWrite& expiry);
 
   KeyView& view_;
   WriteBuffer& buffer_;
   const std::size_t batch_size_;  // The number of leaves that one turn may write.
-  Keyspace& keyspace_;
-  Transaction& tx_;
-  HlcClock& hlc_;
-  std::vector<Delta>& deltas_;
+  const WriteTarget target_;
 };
 
 }  // namespace kv::redis

@@ -28,25 +28,26 @@ RedisReply check_string(const std::string& key, const std::string& value) {
 }
 
 void WriteBuffer::clear_key() {
-  is_cleared_ = true;
-  writes_.clear();
+  change_.is_cleared = true;
+  change_.writes.clear();
   unbound_segments_.clear();
-  new_expiry_.reset();
+  change_.expiry.reset();
 }
 
-void WriteBuffer::set_expiry(std::int64_t ms) { new_expiry_ = std::min(ms, kMaxExpiresMs); }
+void WriteBuffer::set_expiry(std::int64_t ms) { change_.expiry = std::min(ms, kMaxExpiresMs); }
 
 // ---- Values and leaves --------------------------------------------------------------------------
 
-void WriteBuffer::assign(const Place& place, std::string value) {
+void WriteBuffer::assign(const Place& place, std::string value, Preference preference) {
   check_size("value", value.size(), kMaxValueBytes);
   put_full_name(place);
   if (!view_.status().ok()) return;
   const layout::LeafName added = view_.leaf_at(place.path, PolicyKind::kCounter);
-  bool has_increments = !is_cleared_ && view_.may_have_value(added);
+  bool has_increments = !change_.is_cleared && view_.may_have_value(added);
   if (KV_PLANTED(kSetKeepsAdditions)) has_increments = false;
   if (has_increments) put(added, std::nullopt);
   put(view_.leaf_at(place.path, PolicyKind::kRegister), std::move(value));
+  if (view_.status().ok()) change_.writes.back().preference = preference;
 }
 
 void WriteBuffer::increment(const Place& place, std::int64_t by) {
@@ -62,7 +63,8 @@ void WriteBuffer::remove(const Place& place) {
 }
 
 void WriteBuffer::put(const layout::LeafName& leaf, std::optional<std::string> value) {
-  if (view_.status().ok()) writes_.push_back({view_.storage_key(leaf.name), std::move(value)});
+  if (view_.status().ok())
+    change_.writes.push_back({view_.storage_key(leaf.name), std::move(value)});
 }
 
 void WriteBuffer::put_full_name(const Place& place) {
@@ -94,58 +96,18 @@ void WriteBuffer::bind_segments(Dot base) {
 
 const Clock* WriteBuffer::bases_to_delete() const {
   if (losing_bases_.empty() || !has_pending()) return nullptr;
-  return layout::is_segment(writes_[taken_].leaf) ? &losing_bases_ : nullptr;
-}
-
-// ---- Expiry, in the forms that node/keyspace/layout/key_layout.h describes -------------------------------
-
-void WriteBuffer::finish() {
-  // An expiry in the past deletes the key. Storing it would only hide the key for a while, because
-  // garbage collection spares whatever was written after a key's expiry.
-  if (view_.has_expired(new_expiry_.value_or(0))) clear_key();
-  const bool assigns_string =
-      !writes_.empty() && std::string_view(writes_.back().leaf).substr(view_.prefix().size()) ==
-                              layout::kStringLeaf.name;
-  // An expiry applies to one version of a string, so the new version has to take it over.
-  if (!new_expiry_.has_value() && assigns_string && !is_cleared_) new_expiry_ = view_.expires_ms();
-  if (!new_expiry_.has_value()) return;
-  if (!assigns_string) return put_separate_expiry();
-  if (*new_expiry_ != 0 && view_.keyspace().replica().voted_format() < 2)
-    return put(layout::kExpiryLeaf, absl::StrCat(*new_expiry_));
-  if (writes_.back().value.has_value()) writes_.back().until = WallMs{*new_expiry_};
-  remove_expiry_leaves(/*first=*/false);
-}
-
-void WriteBuffer::put_separate_expiry() {
-  const bool is_string = !is_cleared_ && view_.type() == KeyType::kString;
-  const Object strings = is_string ? view_.string_metadata() : Object{};
-  const Version* string = latest_of(strings.versions);
-  const std::int64_t in_string_ms = string == nullptr ? 0 : string->until.ms;
-  if (*new_expiry_ == 0 && in_string_ms == 0) return remove_expiry_leaves(/*first=*/true);
-  if (*new_expiry_ == 0 && view_.expires_ms() == 0) return;
-  if (string == nullptr) {
-    // The expiry goes first. Otherwise a crash between two batches would leave a key without it.
-    put(layout::kExpiryLeaf, absl::StrCat("0", *new_expiry_));
-    if (view_.status().ok()) std::rotate(writes_.begin(), writes_.end() - 1, writes_.end());
-    return;
-  }
-  put(layout::kExpiryBindingLeaf, to_string(string->dot));
-  put(layout::kExpiryLeaf, absl::StrCat(*new_expiry_ == 0 ? -in_string_ms : *new_expiry_));
-  if (view_.status().ok() && in_string_ms != 0) writes_.back().after = string->hlc;
-}
-
-void WriteBuffer::remove_expiry_leaves(bool first) {
-  if (!view_.stored_expiry().has_leaf || is_cleared_ || view_.type() == KeyType::kNone) return;
-  const auto others = static_cast<std::ptrdiff_t>(writes_.size());
-  for (const layout::LeafName& leaf : {layout::kExpiryLeaf, layout::kExpiryBindingLeaf})
-    if (view_.has_value(leaf)) put(leaf, std::nullopt);
-  if (first) std::rotate(writes_.begin(), writes_.begin() + others, writes_.end());
+  return layout::is_segment(change_.writes[taken_].leaf) ? &losing_bases_ : nullptr;
 }
 
 // ---- Batches ------------------------------------------------------------------------------------
 
+KeyChange& WriteBuffer::finish() {
+  if (view_.has_expired(change_.expiry.value_or(0))) clear_key();
+  return change_;
+}
+
 std::span<LeafWrite> WriteBuffer::take_batch(std::size_t most) {
-  const std::span<LeafWrite> pending = std::span(writes_).subspan(taken_);
+  const std::span<LeafWrite> pending = std::span(change_.writes).subspan(taken_);
   std::size_t count = std::min(pending.size(), most);
   // The delete of a value's increments stays with the assignment that replaces them.
   if (count < pending.size() && storage::policy_of(pending[count - 1].leaf).adds()) ++count;
@@ -158,9 +120,10 @@ std::span<LeafWrite> WriteBuffer::take_batch(std::size_t most) {
 
 std::vector<LeafWrite> WriteBuffer::take_pending() {
   if (!has_pending()) return {};
-  writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(taken_));
+  change_.writes.erase(change_.writes.begin(),
+                       change_.writes.begin() + static_cast<std::ptrdiff_t>(taken_));
   taken_ = 0;
-  return std::exchange(writes_, {});
+  return std::exchange(change_.writes, {});
 }
 
 }  // namespace kv::redis

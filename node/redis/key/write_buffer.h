@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/keyspace/key_change.h"
 #include "node/keyspace/key_view.h"
 #include "node/messages/redis_reply.h"
 #include "node/redis/key/leaves.h"
@@ -22,13 +23,6 @@ namespace kv::redis {
 // Returns the error that setting this string would cause by its size or its key's, or a null reply.
 RedisReply check_string(const std::string& key, const std::string& value);
 
-struct LeafWrite {
-  std::string leaf;                  // The leaf's storage key.
-  std::optional<std::string> value;  // Nullopt deletes the leaf.
-  WallMs until{};                    // The expiry that is stored with a string, or 0.
-  Hlc after{};                       // The write must get a later timestamp than this.
-};
-
 class WriteBuffer {
  public:
   explicit WriteBuffer(KeyView& view) : view_(view) {}
@@ -37,11 +31,9 @@ class WriteBuffer {
 
   // Deletes all that the key holds, and drops the changes buffered so far. Later changes are kept.
   void clear_key();
-  bool is_cleared() const { return is_cleared_; }
+  bool is_cleared() const { return change_.is_cleared; }
   // True if removing the key's last element must be done by clear_key(), to delete the expiry too.
-  bool must_clear_when_empty() {
-    return view_.expires_ms() > 0 && !view_.is_provisionally_deleted();
-  }
+  bool must_clear_when_empty() { return view_.expires_ms() > 0 && !view_.may_revive(); }
   // Sets the key's expiry, in ms since 1970. 0 removes the expiry, and a past time deletes the key.
   void set_expiry(std::int64_t ms);
   // Demands that all changes are stored in one batch, however many there are.
@@ -50,7 +42,7 @@ class WriteBuffer {
   // ---- Values and leaves, for the accessors of the data types ---------------------------------------
 
   // Replaces the value and its increments.
-  void assign(const Place& place, std::string value);
+  void assign(const Place& place, std::string value, Preference preference = {});
   // Adds to the value. Concurrent increments at other replicas add up.
   void increment(const Place& place, std::int64_t by);
   void remove(const Place& place);
@@ -70,11 +62,9 @@ class WriteBuffer {
 
   // ---- For KeyWriter and its caller -----------------------------------------------------------------
 
-  // Turns the new expiry into leaf writes. It is called once, after the command's last change.
-  void finish();
-  bool has_pending() const { return taken_ < writes_.size(); }
-  // True if the key has a TTL that this command writes. Precondition: finish() was called.
-  bool writes_ttl() const { return new_expiry_.value_or(0) != 0; }
+  // Returns the complete change. It is called once, before the first batch is taken.
+  KeyChange& finish();
+  bool has_pending() const { return taken_ < change_.writes.size(); }
   bool may_split() const { return may_split_; }
   // Returns the versions of the string to delete before the pending writes, or null.
   const Clock* bases_to_delete() const;
@@ -88,21 +78,13 @@ class WriteBuffer {
   // Removes and returns all pending writes, for the caller to keep until a later turn.
   std::vector<LeafWrite> take_pending();
   // Puts the result of an earlier take_pending() into this buffer, which must be unused.
-  void restore_pending(std::vector<LeafWrite> writes) { writes_ = std::move(writes); }
+  void restore_pending(std::vector<LeafWrite> writes) { change_.writes = std::move(writes); }
 
  private:
-  // Buffers the writes for `new_expiry_` when the command does not end by assigning the string.
-  void put_separate_expiry();
-  // Deletes layout::kExpiryLeaf and layout::kExpiryBindingLeaf. If `first` is true, that precedes the
-  // other writes, so that the key cannot expire between two batches.
-  void remove_expiry_leaves(bool first);
-
   KeyView& view_;
-  std::vector<LeafWrite> writes_;
-  // How many of `writes_` take_batch() has returned. The others are pending.
+  KeyChange change_;
+  // How many of the writes take_batch() has returned. The others are pending.
   std::size_t taken_ = 0;
-  std::optional<std::int64_t> new_expiry_;  // Nullopt if the command leaves the expiry alone.
-  bool is_cleared_ = false;
   bool may_split_ = true;
   Clock losing_bases_;
   std::vector<std::pair<std::size_t, std::string>> unbound_segments_;  // Pairs of index and bytes.

@@ -79,8 +79,11 @@ RedisReply set(Call& call) {
   const bool is_there =
       (options.only_new || options.only_present) && call.key.view().type() != KeyType::kNone;
   if ((options.only_new && is_there) || (options.only_present && !is_there)) return before;
-  replace(call.key, call.args[2],
-          options.keep_expiry ? call.key.view().expires_ms() : options.expires_ms);
+  if (options.keep_expiry && call.key.view().type() == KeyType::kString)
+    call.key.string().set(call.args[2]);
+  else
+    replace(call.key, call.args[2],
+            options.keep_expiry ? call.key.view().expires_ms() : options.expires_ms);
   return options.get ? before : RedisReply::ok();
 }
 

@@ -258,8 +258,8 @@ TEST(Segments, ScansShowTheWholeStringWithinTheirLimit) {
   const storage::WriteBatch none;
   std::vector<Item> items;
   bool more = false;
-  ASSERT_TRUE(read_visible_range(db.keyspace(), storage::View(db.replica().engine(), none), "", "",
-                                 1000, 1 << 20, items, more)
+  ASSERT_TRUE(read_visible_range(db.keyspace(), storage::View(db.replica().engine(), none),
+                                 db.wall(), "", "", 1000, 1 << 20, items, more)
                   .ok());
   EXPECT_EQ(items.size(), 1U);
   EXPECT_TRUE(more);

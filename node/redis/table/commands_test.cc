@@ -369,6 +369,9 @@ class Concurrent : public testing::Test {
     a_.run(line);
     b_.apply(a_.deltas());
   }
+  void use_format(std::uint32_t format) {
+    for (Database* db : {&a_, &b_}) db->replica().reopen(format);
+  }
   void live_on(std::int64_t ms) { redis::live_on(a_, b_, ms); }
   std::string ask(const std::string& line) {
     const std::string answer = a_.run(line);
@@ -378,6 +381,11 @@ class Concurrent : public testing::Test {
 
   Database a_{0, 2};
   Database b_{1, 2};
+};
+
+class BeforeFormat3 : public Concurrent {
+ protected:
+  BeforeFormat3() { use_format(2); }
 };
 
 TEST_F(Concurrent, AdditionsAllCount) {
@@ -417,7 +425,7 @@ TEST_F(Concurrent, ANewTimeUndoesNoWrite) {
 }
 
 // Whichever is the later one.
-TEST_F(Concurrent, ATimeGoesWithTheValueThatItWasSetWith) {
+TEST_F(BeforeFormat3, ATimeGoesWithTheValueThatItWasSetWith) {
   for (const int later_ms : {-1, 0, 1}) {
     b_.set_wall(a_.wall().ms + later_ms);
     run("SET k v PX 4000", "SET k w");
@@ -431,7 +439,7 @@ TEST_F(Concurrent, ATimeGoesWithTheValueThatItWasSetWith) {
   }
 }
 
-TEST_F(Concurrent, ATimeIsForTheValueThatItsNodeSaw) {
+TEST_F(BeforeFormat3, ATimeIsForTheValueThatItsNodeSaw) {
   for (const char* before : {"SET k old", "INCR k", "HSET k f 1"}) {
     both(before);
     run("PEXPIRE k 4000", "SET k new");
@@ -458,7 +466,7 @@ TEST_F(Concurrent, OthersThanRedisClientsSeeOnlyATimeThatCounts) {
   EXPECT_EQ(shown(), 2U);
 }
 
-TEST_F(Concurrent, OfTwoTimesOfOneValueTheLaterOneCounts) {
+TEST_F(BeforeFormat3, OfTwoTimesOfOneValueTheLaterOneCounts) {
   both("SET k v");
   b_.set_wall(a_.wall().ms + 1);
   run("PEXPIRE k 1000", "PEXPIRE k 90000");
@@ -545,10 +553,12 @@ struct StaleWrite {
   const char* alone;  // the answer if the key has expired
   const char* both;   // if it has not
 };
-class StaleTime : public Concurrent, public testing::WithParamInterface<StaleWrite> {
+class StaleTime : public Concurrent,
+                  public testing::WithParamInterface<std::tuple<std::uint32_t, StaleWrite>> {
  protected:
   StaleTime() {
-    both(GetParam().first);
+    use_format(std::get<0>(GetParam()));
+    both(write_.first);
     both("PEXPIRE k 1000");
     live_on(0);
   }
@@ -560,17 +570,17 @@ class StaleTime : public Concurrent, public testing::WithParamInterface<StaleWri
   }
   void write_late() {
     wait(1100);
-    a_.run(GetParam().later);
-    EXPECT_EQ(a_.run(GetParam().question), GetParam().alone);
+    a_.run(write_.later);
+    EXPECT_EQ(a_.run(write_.question), write_.alone);
     EXPECT_EQ(a_.run("TTL k"), "-1");
   }
   // At once, and when upkeep is done.
   void expect_merged(const std::string& answer) {
     a_.replica().repair_from(b_.replica());
     b_.replica().repair_from(a_.replica());
-    EXPECT_EQ(ask(GetParam().question), answer);
+    EXPECT_EQ(ask(write_.question), answer);
     redis::live_on(a_, b_, 40'000, 16);
-    EXPECT_EQ(ask(GetParam().question), answer);
+    EXPECT_EQ(ask(write_.question), answer);
   }
   void expect_nothing_left_after_its_end() {
     both("PEXPIRE k 10");
@@ -578,32 +588,36 @@ class StaleTime : public Concurrent, public testing::WithParamInterface<StaleWri
     redis::live_on(a_, b_, 1);  // the reset of a sum outlasts its millisecond
     EXPECT_EQ(a_.stored_objects() + b_.stored_objects(), 0U);
   }
+
+  const StaleWrite write_ = std::get<1>(GetParam());
 };
 INSTANTIATE_TEST_SUITE_P(
     Types, StaleTime,
-    testing::Values(StaleWrite{"HSET k a 1", "HSET k b 2", "HLEN k", "1", "2"},
-                    StaleWrite{"HINCRBY k a 5", "HINCRBY k a 1", "HGET k a", "\"1\"", "\"6\""},
-                    StaleWrite{"SADD k a b", "SADD k b c", "SCARD k", "2", "3"},
-                    StaleWrite{"ZADD k 5 a", "ZINCRBY k 1 a", "ZSCORE k a", "\"1\"", "\"6\""},
-                    StaleWrite{"RPUSH k a b", "RPUSH k c", "LLEN k", "1", "3"},
-                    StaleWrite{"XADD k 1-1 f v", "XADD k 2-1 f v", "XLEN k", "1", "2"},
-                    StaleWrite{"INCRBY k 5", "INCR k", "GET k", "\"1\"", "\"6\""},
-                    StaleWrite{"SET k 5", "INCR k", "GET k", "\"1\"", "\"6\""},
-                    StaleWrite{"PFADD k a b", "PFADD k c", "PFCOUNT k", "1", "3"}),
+    testing::Combine(
+        testing::Values(2U, kLatestFormat),
+        testing::Values(StaleWrite{"HSET k a 1", "HSET k b 2", "HLEN k", "1", "2"},
+                        StaleWrite{"HINCRBY k a 5", "HINCRBY k a 1", "HGET k a", "\"1\"", "\"6\""},
+                        StaleWrite{"SADD k a b", "SADD k b c", "SCARD k", "2", "3"},
+                        StaleWrite{"ZADD k 5 a", "ZINCRBY k 1 a", "ZSCORE k a", "\"1\"", "\"6\""},
+                        StaleWrite{"RPUSH k a b", "RPUSH k c", "LLEN k", "1", "3"},
+                        StaleWrite{"XADD k 1-1 f v", "XADD k 2-1 f v", "XLEN k", "1", "2"},
+                        StaleWrite{"INCRBY k 5", "INCR k", "GET k", "\"1\"", "\"6\""},
+                        StaleWrite{"SET k 5", "INCR k", "GET k", "\"1\"", "\"6\""},
+                        StaleWrite{"PFADD k a b", "PFADD k c", "PFCOUNT k", "1", "3"})),
     [](const auto& each) { return std::to_string(each.index); });
 
 TEST_P(StaleTime, DestroysNothingThatWasGivenMoreTime) {
   b_.run("EXPIRE k 1800");
   write_late();
   a_.restart();
-  expect_merged(GetParam().both);
+  expect_merged(write_.both);
   expect_nothing_left_after_its_end();
 }
 
 TEST_P(StaleTime, DestroysNothingThatWasMadePersistent) {
   b_.run("PERSIST k");
   write_late();
-  expect_merged(GetParam().both);
+  expect_merged(write_.both);
 }
 
 TEST_P(StaleTime, DestroysNothingIfBothChangedTheTime) {
@@ -612,19 +626,19 @@ TEST_P(StaleTime, DestroysNothingIfBothChangedTheTime) {
   b_.run("EXPIRE k 1800");
   write_late();
   a_.run("EXPIRE k 900");
-  expect_merged(GetParam().both);
+  expect_merged(write_.both);
 }
 
 TEST_P(StaleTime, BringsNothingBackThatHasExpired) {
   write_late();
-  expect_merged(GetParam().alone);
+  expect_merged(write_.alone);
   expect_nothing_left_after_its_end();
 }
 
 TEST_P(StaleTime, BringsNothingBackThatWasDeleted) {
   b_.run("DEL k");
   write_late();
-  expect_merged(GetParam().alone);
+  expect_merged(write_.alone);
 }
 
 TEST_P(StaleTime, BringsNothingBackWithTheNextTime) {
@@ -633,7 +647,7 @@ TEST_P(StaleTime, BringsNothingBackWithTheNextTime) {
   a_.run("EXPIRE k 900");
   a_.run("PERSIST k");
   b_.run("EXPIRE k 1800");
-  expect_merged(GetParam().alone);
+  expect_merged(write_.alone);
 }
 
 TEST_F(Concurrent, AQueueThatSeemedToHaveExpiredOutlivesBeingEmptied) {
@@ -675,10 +689,10 @@ TEST_F(Concurrent, AKeyThatExpiresAgainAndAgainWhileTheOtherIsAwayDoesNotGrow) {
   for (const Item& item : items) EXPECT_LE(item.object.versions.size(), 10U);
 }
 
-TEST_F(Concurrent, WhatHasExpiredIsDeletedAtOnceBesideAReplicaThatKnowsNoProvisionalEnds) {
+TEST_F(BeforeFormat3, WhatHasExpiredIsDeletedAtOnceBesideAReplicaThatKnowsNoProvisionalEnds) {
   both("HSET k a 1");
   both("PEXPIRE k 10");
-  a_.keyspace().lazy_deletes().set_peer_supports_provisional(b_.replica().index(), false);
+  a_.keyspace().provisional_deletes().set_peer_supports_provisional(b_.replica().index(), false);
   a_.set_wall(a_.wall().ms + 20);
   a_.run("HSET k b 2");
   EXPECT_EQ(a_.stored_objects(), 1U);

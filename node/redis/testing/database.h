@@ -21,6 +21,7 @@
 #include "node/redis/testing/costs.h"
 #include "node/redis/testing/say.h"
 #include "node/replica/garbage_collection.h"
+#include "node/ring/topology.h"
 
 namespace kv::redis {
 
@@ -40,6 +41,7 @@ class Database {
         counts_(
             replica_.keyspace_events().leaves, [](std::string_view) { return Partition{0}; },
             counts) {
+    replica_.reopen(kLatestFormat);
     set_wall(1'000'000);
   }
 
@@ -154,8 +156,9 @@ class Database {
       std::vector<Item> items;
       const std::string from = all.empty() ? "" : storage::next_key(all.back().key);
       more = false;
-      KV_CHECK(read_visible_range(keyspace(), view, from, "", page, 1 << 20, items, more).ok(),
-               "a disk without faults");
+      KV_CHECK(
+          read_visible_range(keyspace(), view, wall_, from, "", page, 1 << 20, items, more).ok(),
+          "a disk without faults");
       more |= items.size() > page;
       if (items.size() > page) items.resize(page);
       all.insert(all.end(), items.begin(), items.end());
@@ -278,11 +281,14 @@ inline void live_on(Database& a, Database& b, std::int64_t ms, int turns = 6) {
 
 // What each line is answered, one after another in a database of their own: also where every key counts as large.
 inline void expect(std::initializer_list<std::pair<const char*, std::string>> steps) {
-  for (const std::size_t leaves_at_once : {2048, 1}) {
-    Database db(0, 1, leaves_at_once);
-    for (const auto& [line, answer] : steps)
-      EXPECT_EQ(db.run(line), answer) << line << ", with " << leaves_at_once << " leaves at once";
-  }
+  for (const std::uint32_t format : {2U, kLatestFormat})
+    for (const std::size_t leaves_at_once : {2048, 1}) {
+      Database db(0, 1, leaves_at_once);
+      db.replica().reopen(format);
+      for (const auto& [line, answer] : steps)
+        EXPECT_EQ(db.run(line), answer)
+            << line << ", with " << leaves_at_once << " leaves at once, in format " << format;
+    }
 }
 
 }  // namespace kv::redis

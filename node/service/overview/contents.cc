@@ -12,6 +12,7 @@
 #include "node/keyspace/layout/field_layout.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/resolution/object.h"
+#include "node/ring/topology.h"
 #include "node/runtime/shard/clock.h"
 #include "node/storage/collections.h"
 #include "node/storage/keys.h"
@@ -31,7 +32,10 @@ constexpr std::int64_t kRests = 20;  // so many times as long as it works
 class StoredRedisKeys {
  public:
   StoredRedisKeys(const storage::Engine& engine, Partition partition)
-      : stored_(engine.snapshot()), replica_(partition, state_of(*stored_, partition), {}) {}
+      : stored_(engine.snapshot()), replica_(partition, state_of(*stored_, partition), {}) {
+    // The latest format's rules can read the data of every format.
+    replica_.use_format(kLatestFormat, kLatestFormat);
+  }
 
   // Returns true for one leaf of each key that commands show. Call it for the leaves in their order.
   bool counts(std::string_view leaf, const Object& object, WallMs now) {

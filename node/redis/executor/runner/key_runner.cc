@@ -58,7 +58,7 @@ std::optional<RedisReply> KeyRunner::run(const CommandSite& at, const Args& args
       key.view().type() != KeyType::kNone)
     sizes_->note_use(at.partition, at.database.name, args.at(1), at.step.now.wall);
   if (deltas_.size() > written && !expired.empty()) add_expired_event(expired);
-  std::vector<redis::LeafWrite> rest = key.writes().take_pending();
+  std::vector<LeafWrite> rest = key.writes().take_pending();
   if (rest.empty()) {
     if (deltas_.size() > written) add_key_events(at, args, reply, wanted);
     return reply;

@@ -18,7 +18,7 @@ class CommandSteps;
 // The state of a command that reads or changes so much that it takes several turns.
 struct CommandProgress {
   redis::PartialRead gathered;            // The elements that have been read so far.
-  std::vector<redis::LeafWrite> rest;     // The writes that remain after the first part.
+  std::vector<LeafWrite> rest;            // The writes that remain after the first part.
   RedisReply reply;                       // The reply to send once `rest` is written.
   std::int64_t expires_ms = 0;            // The key's expiry time after the first part, or 0.
   bool wrote_in_parts = false;            // The command has written in more than one turn.

@@ -1,0 +1,95 @@
+#include "node/keyspace/expiry/lifetime.h"
+
+#include <algorithm>
+
+#include "node/base/simulation.h"
+
+namespace kv {
+namespace {
+
+Lifetime::Deadline deadline_in(const TtlRecord& record, std::int64_t ms) {
+  return {ms, record.leaf, record.dot, record.hlc};
+}
+
+bool is_running(const TtlRecord& record, std::int64_t now_ms) {
+  return record.kind == TtlRecord::Kind::kSet &&
+         (record.deadline_ms == 0 || record.deadline_ms > now_ms);
+}
+
+bool outlasts(const TtlRecord& record, const Lifetime::Deadline& other) {
+  if (KV_PLANTED(kLatestTtlWins)) return record.hlc > other.hlc;
+  return other.ms != 0 && (record.deadline_ms == 0 || record.deadline_ms > other.ms);
+}
+
+// Returns the replaced deadline that concurrent writes keep, or 0. A key that was created again
+// without a TTL must not get it.
+std::int64_t former_deadline(const TtlRecord& record, std::span<const TtlRecord> all) {
+  if (KV_PLANTED(kDeleteDropsTtl)) return 0;
+  if (record.kind == TtlRecord::Kind::kCreated) return 0;
+  const bool is_recreated = std::ranges::any_of(all, [&](const TtlRecord& other) {
+    return other.kind == TtlRecord::Kind::kCreated && other.since.wall_ms() < record.former_ms;
+  });
+  return is_recreated ? 0 : record.former_ms;
+}
+
+void add_future_deadline(Lifetime& life, std::int64_t ms, std::int64_t now_ms) {
+  if (ms <= now_ms) return;
+  life.longest_ms = std::max(life.longest_ms, ms);
+  life.next_ms = life.next_ms == 0 ? ms : std::min(life.next_ms, ms);
+}
+
+// Adds a TTL that has passed. `deadline` is empty if a writer has recorded that.
+void add_passed(Lifetime& life, Hlc since, Hlc end, const Lifetime::Deadline& deadline) {
+  if (life.since.has_value()) {
+    if (KV_PLANTED(kExpiredDataReturns)) return;
+    if (*life.since <= since) return;  // A running TTL covers all that this one did.
+    end = std::min(end, *life.since);
+  }
+  life.expired_since = life.hides_versions() ? std::min(life.expired_since, since) : since;
+  if (end < life.horizon || (end == life.horizon && deadline.ms != 0)) return;
+  life.horizon = end;
+  if (!life.since.has_value()) life.passed = deadline;
+}
+
+}  // namespace
+
+Hlc Lifetime::Deadline::end() const {
+  return std::max(hlc_from_wall(WallMs{ms}), Hlc{hlc.bits + 1});
+}
+
+bool is_overridden(const TtlRecord& record, std::span<const TtlRecord> all) {
+  if (KV_PLANTED(kSetTimeNotOverridden)) return false;
+  return record.leaf == layout::kStringField &&
+         std::ranges::any_of(all, [&](const TtlRecord& other) {
+           return std::ranges::find(other.overrides, record.origin) != other.overrides.end();
+         });
+}
+
+Lifetime lifetime_at(std::span<const TtlRecord> records, std::int64_t now_ms) {
+  Lifetime life;
+  for (const TtlRecord& record : records) {
+    add_future_deadline(life, record.former_ms, now_ms);
+    if (!is_running(record, now_ms) || is_overridden(record, records)) continue;
+    add_future_deadline(life, record.deadline_ms, now_ms);
+    if (!life.since.has_value() || outlasts(record, life.deadline))
+      life.deadline = deadline_in(record, record.deadline_ms);
+    life.since = std::min(life.since.value_or(kMaxHlc), record.since);
+  }
+  for (const TtlRecord& record : records) {
+    if (is_running(record, now_ms) || is_overridden(record, records)) continue;
+    if (record.kind == TtlRecord::Kind::kExpired) add_passed(life, record.since, record.end, {});
+    for (const std::int64_t ms : {record.deadline_ms, former_deadline(record, records)}) {
+      if (ms == 0) continue;
+      const Lifetime::Deadline deadline = deadline_in(record, ms);
+      Hlc end = deadline.end();
+      if (KV_PLANTED(kLateWriteExpires)) end = std::max(end, hlc_from_wall(WallMs{now_ms}));
+      if (ms <= now_ms)
+        add_passed(life, record.since, end, deadline);
+      else if (!life.since.has_value() && ms > life.deadline.ms)
+        life.deadline = deadline;
+    }
+  }
+  return life;
+}
+
+}  // namespace kv

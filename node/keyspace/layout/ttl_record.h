@@ -1,0 +1,51 @@
+// What a Redis key stores about its TTL. lifetime.h says what the records of a key mean together.
+//
+// SET stores its TTL in the version of the string, so that it stays one write. Every other record is
+// a version of leaf `T`. Its value is text: the letter of the kind, then `deadline_ms`, `former_ms`,
+// `since`, `end` and the `overrides`, each after a space. Its Version::until says when garbage
+// collection looks at it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "node/base/hlc.h"
+#include "node/causality/clock.h"
+#include "node/keyspace/layout/key_layout.h"
+
+namespace kv {
+
+struct TtlRecord {
+  enum class Kind : char {
+    kSet = 's',      // A client has set or removed the TTL.
+    kDeleted = 'd',  // The key was deleted or replaced while it had a TTL.
+    kCreated = 'c',  // The key was created again, without a TTL.
+    kExpired = 'x',  // A writer found that the key had expired. This holds whatever a clock shows.
+  };
+  using Origins = absl::InlinedVector<Hlc, 2>;
+
+  Kind kind = Kind::kSet;
+  std::int64_t deadline_ms = 0;  // Of kSet: in milliseconds since 1970, or 0 for "never".
+  // The latest deadline that this record and its predecessors have replaced, or 0. Concurrent writers
+  // may still rely on it.
+  std::int64_t former_ms = 0;
+  Hlc since{};  // When the key was created, as far as the writer knew.
+  Hlc end{};    // Of kExpired: the versions before this timestamp have expired.
+  // The TTLs in strings that this record replaces, by their `origin`.
+  Origins overrides{};
+
+  // The rest describes the version that holds the record, and is not encoded.
+  char leaf = layout::kTtlField;
+  Dot dot{};
+  Hlc hlc{};
+  Hlc origin{};  // In a string: the timestamp of the SET that chose the TTL.
+};
+
+std::string encode_ttl_record(const TtlRecord& record);
+// Returns nullopt if the value is malformed.
+std::optional<TtlRecord> decode_ttl_record(std::string_view value);
+
+}  // namespace kv
