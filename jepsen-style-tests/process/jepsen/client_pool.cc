@@ -122,6 +122,7 @@ void ClientPool::reconnect(bool is_secure) {
   const std::lock_guard lock(mutex_);
   is_secure_ = is_secure;
   ++reconnects_;
+  shared_.renew();
 }
 
 bool ClientPool::await_turn(std::uint32_t number, Clock::time_point due) {
@@ -140,7 +141,7 @@ bool ClientPool::await_turn(std::uint32_t number, Clock::time_point due) {
 
 void ClientPool::work(std::uint32_t number) {
   Session session(endpoints_, options_.redis, number, options_.timeout, options_.folder, recorder_);
-  session.connect(options_.is_secure);
+  session.connect(shared_, options_.is_secure);
   std::uint32_t reconnects = 0;
   workload::Generator generator(workload_, number, seed_);
   const Endpoints home{*std::next(endpoints_.begin(), number % std::ssize(endpoints_))};
@@ -153,7 +154,7 @@ void ClientPool::work(std::uint32_t number) {
     due = std::max(due + asker.draw_pause(2 * share_us),
                    Clock::now() - std::chrono::milliseconds(100));
     if (!await_turn(number, due)) return;
-    if (std::exchange(reconnects, reconnects_) != reconnects_) session.connect(is_secure_);
+    if (std::exchange(reconnects, reconnects_) != reconnects_) session.connect(shared_, is_secure_);
     asker.take_turn();
     const std::lock_guard lock(mutex_);
     --at_work_;

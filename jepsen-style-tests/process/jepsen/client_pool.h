@@ -25,6 +25,7 @@ struct ClientPoolOptions {
   Endpoints redis{};               // where each node listens for Redis clients
   std::filesystem::path folder{};  // of the run
   bool is_secure = false;          // they begin with TLS and a login
+  bool unary_only = false;         // none uses a shared stream
 };
 
 class ClientPool {
@@ -42,6 +43,7 @@ class ClientPool {
   void pause();                     // returns when nothing is under way
   void surge(std::uint32_t times);  // 1: as usual
   void reconnect(bool is_secure);  // while they pause: each makes new connections before it goes on
+  std::uint64_t streamed() const { return shared_.streamed(); }
 
  private:
   enum class Order { kPause, kWork, kEnd };
@@ -55,6 +57,7 @@ class ClientPool {
   const ClientPoolOptions options_;
   const std::uint64_t seed_;
   Recorder& recorder_;
+  SharedClients shared_{options_.folder, options_.unary_only};
   std::mutex mutex_;
   std::condition_variable changed_;
   Order order_ = Order::kPause;

@@ -25,7 +25,6 @@ constexpr const char* kSurge = "surge ";
 constexpr const char* kAwaitFollowers = "await-followers";
 constexpr const char* kSecure = "secure";
 constexpr const char* kPlain = "plain";
-constexpr const char* kDone = "done\n";
 constexpr std::chrono::seconds kMark{60};  // how long followers may take to be told of it
 
 // What was added to a file, in whole lines; `read_bytes` moves on.
@@ -64,6 +63,7 @@ Clients::Clients(const Machine& machine, const std::vector<std::string>& places,
                          {"redis", options.redis},
                          {"folder", options.folder.string()},
                          {"is_secure", options.is_secure},
+                         {"unary_only", options.unary_only},
                          {"clients", options.clients},
                          {"most_times", most_times},
                          {"first", i},
@@ -109,19 +109,29 @@ void Clients::await_followers() {
   await_done(2 * kMark);
 }
 
+// A process confirms an order by a line with its number of streamed attempts.
 void Clients::await_done(std::chrono::seconds limit) {
   ++done_;
   for (Group& group : groups_) {
     const bool done = e2e::eventually(
         [&] {
-          return group.process->out().size() == done_ * std::string_view(kDone).size() ||
+          return static_cast<std::size_t>(std::ranges::count(group.process->out(), '\n')) ==
+                     done_ ||
                  !group.process->is_running();
         },
         limit);
     if (!done || !group.process->is_running())
       throw std::runtime_error("clients do not do as they are told: " + group.process->err());
+    std::istringstream answers(group.process->out());
+    for (std::uint64_t count = 0; answers >> count;) group.streamed = count;
   }
   collect();
+}
+
+std::uint64_t Clients::streamed() const {
+  std::uint64_t sum = 0;
+  for (const Group& group : groups_) sum += group.streamed;
+  return sum;
 }
 
 void Clients::collect() {
@@ -178,7 +188,8 @@ int work_as_clients() {
        .step = orders.at("step"),
        .redis = orders.at("redis").get<Endpoints>(),
        .folder = folder,
-       .is_secure = is_secure},
+       .is_secure = is_secure,
+       .unary_only = orders.at("unary_only")},
       orders.at("most_times"), seed, recorder);
   Followers followers(
       workload, followed(workload, endpoints, orders.at("first"), orders.at("step")),
@@ -193,7 +204,7 @@ int work_as_clients() {
     if (line == kAwaitFollowers) followers.await_mark(kMark);
     if (line != kPause && line != kAwaitFollowers) continue;
     recorder.flush();
-    std::cout << kDone << std::flush;
+    std::cout << client_pool.streamed() << std::endl;
   }
   return 0;
 }

@@ -34,12 +34,15 @@ class Clients {
   // Once Followers::mark() has been put: until all followers have been told of it, as far as they are in time; what they were told
   // is recorded then.
   void await_followers();
+  // How many attempts had used a shared stream when the clients last paused.
+  std::uint64_t streamed() const;
 
  private:
   struct Group {
     std::unique_ptr<e2e::Process> process{};
     std::filesystem::path file{};  // of its operations
     std::uintmax_t read_bytes = 0;
+    std::uint64_t streamed = 0;
   };
 
   void tell(const std::string& order);

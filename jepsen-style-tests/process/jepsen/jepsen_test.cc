@@ -74,6 +74,7 @@ TEST(Jepsen, ARunLeavesItsHistoryLogsPictureAndVerdictAndNoData) {
   EXPECT_THAT(good.out, HasSubstr(read_file(folder + "/verdict.txt")));
   EXPECT_THAT(read_file(folder + "/plot.svg"), HasSubstr("</svg>"));
   EXPECT_EQ(Json::parse(read_file(folder + "/summary.json")).at("good"), true);
+  EXPECT_GT(Json::parse(read_file(folder + "/summary.json")).at("streamed"), 0);
   for (const std::string node : {"n1", "n2", "n3"}) {
     EXPECT_THAT(read_file(folder + "/" + node + "/log"), HasSubstr("serves clients"));
     EXPECT_FALSE(fs::exists(folder + "/" + node + "/disk/data"));

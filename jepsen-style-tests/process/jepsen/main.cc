@@ -144,6 +144,8 @@ int main_or_throw(int argc, char** argv) {
          "--upgrade-from", options.upgrade_from,
          "Start with this older kvnode, and upgrade the cluster under load before the faults")
       ->check(CLI::ExistingFile);
+  run->add_flag("--unary", options.client_pool.unary_only,
+                "Make only unary gRPC calls; by default, most clients share streams");
   run->add_flag("--keep-data", options.keep_data, "Leave the nodes' data in the folder, too");
   run->callback([&] { code = run_one(options); });
 

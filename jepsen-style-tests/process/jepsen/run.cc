@@ -90,6 +90,8 @@ class Run {
 
   void go();
   const history::History& history() const { return recorder_.history(); }
+  std::uint64_t streamed() const { return streamed_; }
+  void expect_use_of_streams() const;
   void remove_data() { nodes_.remove_data(); }
 
  private:
@@ -124,6 +126,7 @@ class Run {
   std::optional<Security> security_;
   client::Credentials credentials_;         // of the operator
   std::unique_ptr<client::Client> client_;  // of all nodes
+  std::uint64_t streamed_ = 0;
 };
 
 Run::Run(const RunOptions& options, fs::path folder, bool isolated)
@@ -248,6 +251,7 @@ void Run::go() {
     }
     await_expiry();
     end_watches(clients);
+    streamed_ = clients.streamed();
   }
   injector_.on_surge({});
   injector_.set_membership_nemesis(nullptr);
@@ -255,6 +259,24 @@ void Run::go() {
   injector_.look_after();
   if (pool_options_.is_secure && history().rests.back().converged) security_->expect_closed();
   recorder_.complete();
+}
+
+// The library falls back to unary calls without an error, so a run could pass without testing streams.
+void Run::expect_use_of_streams() const {
+  constexpr std::uint64_t kEnoughToTell = 200;
+  std::set<std::string> buckets;
+  for (const workload::Mix& mix : workload_.mixes)
+    if (!mix.by_redis) buckets.insert(workload::bucket_of(mix));
+  const auto could_stream = static_cast<std::uint64_t>(
+      std::ranges::count_if(history().operations, [&](const history::Operation& op) {
+        return !op.final && op.outcome == history::Outcome::kOk && buckets.contains(op.bucket);
+      }));
+  if (pool_options_.unary_only || workload_.batch > 1 || could_stream < kEnoughToTell ||
+      streamed_ >= could_stream / 20)
+    return;
+  throw std::runtime_error(absl::StrCat(
+      "only ", streamed_, " of ", could_stream,
+      " gRPC operations used a shared stream; if the nodes are too old for streams, pass --unary"));
 }
 
 // Each node answers and hears every other.
@@ -440,7 +462,8 @@ void Run::read_all() {
   for (const history::Operation& op : history().operations) keys[op.bucket].insert(op.key);
   Session session(endpoints_, pool_options_.redis, pool_options_.clients, pool_options_.timeout,
                   folder_, recorder_);
-  session.connect(pool_options_.is_secure);
+  SharedClients shared(folder_, pool_options_.unary_only);
+  session.connect(shared, pool_options_.is_secure);
   for (const std::string& node : nodes_.names())
     for (const workload::Mix& mix : workload_.mixes) {
       // Without audits, commands and locks are judged by their answers alone.
@@ -462,7 +485,7 @@ fs::path default_folder(const RunOptions& options) {
                       options.regions > 1 ? absl::StrCat("-regions", options.regions) : "");
 }
 
-RunResult judge(const history::History& history, const fs::path& folder) {
+RunResult judge(const history::History& history, std::uint64_t streamed, const fs::path& folder) {
   const check::Verdict verdict = check::check(history);
   RunResult result{.good = verdict.good() && history.complete, .faults = history.faults.size()};
   std::uint64_t reads_in_the_end = 0;
@@ -477,7 +500,7 @@ RunResult judge(const history::History& history, const fs::path& folder) {
   }
   result.text = absl::StrFormat(
       "%s: %s with %s, seed %d%s: %d ok, %d refused, %d unknown, %d faults, %d reads in the "
-      "end\n%s",
+      "end, %d on streams\n%s",
       result.good ? "good" : "VIOLATED", history.setup.workload,
       history.setup.nemeses.empty() ? "no nemesis" : absl::StrJoin(history.setup.nemeses, ","),
       history.setup.seed,
@@ -486,12 +509,13 @@ RunResult judge(const history::History& history, const fs::path& folder) {
                        : absl::StrCat(", ", history.setup.replicas_in.size(), " regions"),
                    history.setup.security.empty() ? "" : ", security " + history.setup.security),
       result.acknowledged, result.refused, result.unknown, result.faults, reads_in_the_end,
-      check::to_text(verdict));
+      streamed, check::to_text(verdict));
   e2e::write_file(folder / "verdict.txt", result.text);
   e2e::write_file(folder / "plot.svg", plot(history));
   nlohmann::json summary = {{"good", result.good},       {"acknowledged", result.acknowledged},
                             {"refused", result.refused}, {"unknown", result.unknown},
                             {"faults", result.faults},   {"violated", nlohmann::json::array()}};
+  summary["streamed"] = streamed;
   for (const auto& [demand, found] : verdict.found())
     summary["violated"].push_back(check::name_of(demand));
   e2e::write_file(folder / "summary.json", summary.dump(2) + "\n");
@@ -552,8 +576,9 @@ RunResult run(const RunOptions& options) {
     if (!options.keep_data) run.remove_data();
     throw;
   }
-  RunResult result = judge(run.history(), folder);
+  RunResult result = judge(run.history(), run.streamed(), folder);
   if (!options.keep_data) run.remove_data();
+  if (result.good) run.expect_use_of_streams();
   absl::StrAppend(&result.text, "results: ", folder.string(), "\n");
   return result;
 }

@@ -115,16 +115,10 @@ Session::Session(const Endpoints& endpoints, const Endpoints& redis, std::uint32
       redis_(redis, timeout),
       session_number_(number + 1) {}
 
-void Session::connect(bool is_secure) {
-  const client::Credentials credentials =
-      is_secure ? worker_of(folder_, number_) : client::Credentials();
-  redis_.reconnect(credentials);
-  clients_.clear();
-  for (const auto& [node, address] : endpoints_) {
-    auto client = client::Client::create({.endpoints = {address}, .credentials = credentials});
-    if (!client.ok()) throw std::runtime_error(std::string(client.status().message()));
-    clients_[node] = *std::move(client);
-  }
+void Session::connect(SharedClients& shared, bool is_secure) {
+  redis_.reconnect(is_secure ? worker_of(folder_, number_) : client::Credentials());
+  for (const auto& [node, address] : endpoints_)
+    clients_[node] = shared.get(number_, address, is_secure);
 }
 
 Operation Session::prepare(const std::string& node, const workload::Request& request,

@@ -14,6 +14,7 @@
 #include "jepsen-style-tests/history/history.h"
 #include "jepsen-style-tests/process/jepsen/recorder.h"
 #include "jepsen-style-tests/process/jepsen/redis_link.h"
+#include "jepsen-style-tests/process/jepsen/shared_clients.h"
 #include "jepsen-style-tests/workloads/workload.h"
 #include "kv/client.h"
 
@@ -29,7 +30,7 @@ class Session {
           std::chrono::milliseconds timeout, std::filesystem::path folder, Recorder& recorder);
 
   // Before anything else, and again for new connections: with TLS and a login, or without.
-  void connect(bool is_secure);
+  void connect(SharedClients& shared, bool is_secure);
 
   // In one call if there are several; returns when all are answered and recorded. What became of it; of several, of the last.
   history::Outcome perform(const std::string& node, const std::vector<workload::Request>& requests);
@@ -76,7 +77,7 @@ class Session {
   const std::uint32_t number_;
   const std::chrono::milliseconds timeout_;
   Recorder& recorder_;
-  std::map<std::string, std::unique_ptr<client::Client>> clients_;  // by node
+  std::map<std::string, std::shared_ptr<client::Client>> clients_;  // by node
   std::map<KeyName, Seen> seen_;
   std::map<std::string, Seen> conditions_;  // by request id: each attempt asks for the same
   std::set<std::string> sent_ids_;          // of strict keys

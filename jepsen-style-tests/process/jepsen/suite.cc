@@ -55,6 +55,7 @@ const std::vector<Pair> kCi{
     {"registers-any-level", {"one-way", "delay"}, 16},
     {"siblings", {"halves", "file-limit"}, 16},
     {"counter", {"kill-all", "reset"}, 16},
+    {"counter-requests", {"pause", "reset"}, 16},
     {"append", {"crash-loop", "loss"}, 16},
     {"delete", {"wipe", "flapping"}, 16},
     {"delete", {"roll-back", "duplicate"}, 16},
