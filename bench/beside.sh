@@ -66,7 +66,7 @@ client_run() {
   before=$(used_ms)
   printed=$("$@" "${port_of[$system]}") || die "$system, $work: the client has failed"
   await_replicas "$system" "${port_of[$system]}"
-  sleep 0.3 # as in redis_run
+  await_deferred_work
   read -r rate operations p50 p99 <<<"$printed"
   note "$work" "$system" "$rate" "$operations" $(($(used_ms) - before)) "${p50:-null}" "${p99:-null}"
 }

@@ -4,7 +4,7 @@
 
 # note WORK SYSTEM RATE OPERATIONS CPU_MS P50_US P99_US: one measurement. bench/report.jq makes the medians. Work is put, get or mixed, in
 # calls of their own; put16, get16: 16 operations in each call; put10k, get10k: values of 10 KB; connect: a get on a new connection.
-# In bench/beside.sh it is the name of a load, or job.
+# In bench/beside.sh it is the name of a load, or job. In bench/grpc.sh it may be the letter of a YCSB workload.
 note() {
   jq -cn '$ARGS.positional as $a | ($a[2:] | map(fromjson)) as [$rate, $operations, $cpu_ms, $p50, $p99]
     | {work: $a[0], system: $a[1], operations: $operations, ops_per_second: $rate, cpu_us: ($cpu_ms * 1000 / $operations), p50_us: $p50, p99_us: $p99}' \
@@ -49,6 +49,13 @@ end_servers() {
 # Until all replicas hold the same.
 await_equal() { "$kv" converged --wait --timeout 60s &>/dev/null || die "after 60 s the replicas still differ"; }
 
+# Work that the servers have put off belongs to the last measurement, and would slow down the next one.
+await_deferred_work() { sleep "${deferred_seconds:-0.3}"; }
+
+# A new cluster votes on its disk format by itself, and the cost of a write depends on the format.
+await_format() { await 30 has_voted_on_format || die "after 30 s the new cluster has not voted on its disk format"; }
+has_voted_on_format() { "$kv" cluster status -o json | jq -e '.voted_format >= .format'; }
+
 # await_replicas SYSTEM PORT: the same for any system. The replicas of Redis and Kvrocks have the two ports after their primary's.
 await_replicas() {
   local written replica
@@ -83,6 +90,7 @@ loaded() {
   before=$(used_ms)
   printed=$(kv_bench "${work%16}" "$seconds" --level "$level" --pipeline "$pipeline" "$@")
   [[ $system != Dunlin* ]] || await_equal
+  await_deferred_work
   read -r rate operations errors p50 p99 < <(
     jq -r '[.ops_per_second, .operations, .errors, .latency_us.p50, .latency_us.p99] | @tsv' <<<"$printed"
   )
@@ -120,7 +128,7 @@ redis_run() {
   # The last line: test, requests a second, then milliseconds: mean, least, p50, p95, p99, most.
   read -r rate p50 p99 < <(tr -d '"' <<<"$printed" | awk -F, 'END { print $2, $5 * 1000, $7 * 1000 }')
   await_replicas "$system" "$port"
-  sleep 0.3 # what the servers have put off counts too, and would slow down the next run
+  await_deferred_work
   note "$work" "$system" "$rate" "$operations" $(($(used_ms) - before)) "$p50" "$p99"
 }
 
@@ -231,7 +239,7 @@ floor_round() {
   KV_ENDPOINTS=$address
   await 10 "$load" status || die "$tools/floor_grpc does not answer on $address"
   # It keeps no records, so each run would send them again.
-  for work in put get put16 get16; do loaded "$work" "gRPC alone" one --records 1; done
+  for work in put get put16 get16; do loaded "$work" "gRPC alone" one --records 1 --unary; done
   "$tools/client_cost" "$address" $((seconds * 3)) |
     jq -c '{work: "library", percent: ((.connect_us / .stub_us - 1) * 100)}' >>"$results"
   end_servers

@@ -1,0 +1,28 @@
+# The tables of the parts grpc and ycsb: `jq -r -L bench -f bench/grpc_table.jq grpc.json`.
+# With `--arg rows summary`, the shorter form for the README.
+include "text";
+
+def result($work; $level; $client): .results[] | select(.work == $work and .system == "Dunlin/\($level)/\($client)");
+def is_summary: $ARGS.named.rows == "summary";
+
+def ycsb:
+  {a: "A: 50 % reads", b: "B: 95 % reads", c: "C: only reads"} as $names
+  | [["YCSB workload", "level", "per second", "p50", "p99", "CPU time each"],
+     (("a", "b", "c") as $work | ("one", "quorum", "all") as $level | result($work; $level; "stream")
+      | [$names[$work], ($level | ascii_upcase), (.ops_per_second | number), (.p50_us | ms), (.p99_us | ms), "\(.cpu_us | number) us"])]
+  | if is_summary then map(.[:-1]) else . end;
+
+def beside_redis_port:
+  [["operation", "level", "per second", "CPU time each", "on the Redis port", "ratio"],
+   ((["put", "node", "put from Node.js, with request id"],
+     ["put", "stream", "put by `kv bench`, with request id"],
+     ["get", "stream", "get by `kv bench`"],
+     ["put", "unary", "unary put, without request id"],
+     ["get", "unary", "unary get"]) as [$work, $client, $name]
+    | ("one", "quorum") as $level
+    | select($level == "one" or (is_summary | not))
+    | result($work; $level; "redis").cpu_us as $redis
+    | result($work; $level; $client)
+    | [$name, ($level | ascii_upcase), (.ops_per_second | number), "\(.cpu_us | number) us", "\($redis | number) us", (.cpu_us / $redis | two_places)])];
+
+((ycsb, beside_redis_port) | select(length > 1) | table, ""), (select(is_summary | not) | setup)
