@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <iostream>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <nlohmann/json.hpp>
 #include <random>
@@ -151,10 +152,35 @@ class Driver {
                                   .user = text("user"),
                                   .password = text("password")};
     discovers_ = request_.value("discover", false);
+    const bool unary_only = request_.value("unary_only", false);
     client_ =
-        (discovers_ ? Client::connect(endpoints, {.timeout = timeout(), .credentials = credentials})
-                    : Client::create({.endpoints = endpoints, .credentials = credentials}))
+        (discovers_
+             ? Client::connect(
+                   endpoints,
+                   {.timeout = timeout(), .credentials = credentials, .unary_only = unary_only})
+             : Client::create(
+                   {.endpoints = endpoints, .credentials = credentials, .unary_only = unary_only}))
             .value();
+  }
+
+  // Answers the requests on several threads. Each has its own driver, and all share the client.
+  void concurrently() {
+    constexpr std::size_t kThreads = 64;
+    const Json& requests = request_.at("requests");
+    std::vector<Json> answers(requests.size());
+    std::atomic<std::size_t> next = 0;
+    std::vector<std::jthread> threads(std::min(kThreads, answers.size()));
+    for (std::jthread& thread : threads) {
+      thread = std::jthread([&] {
+        Driver driver;
+        driver.client_ = client_;
+        driver.discovers_ = discovers_;
+        for (std::size_t i = next++; i < answers.size(); i = next++)
+          answers[i] = driver.answer(requests[i].dump());
+      });
+    }
+    threads.clear();
+    ok_["answers"] = answers;
   }
 
   void create_bucket() {
@@ -309,6 +335,7 @@ class Driver {
 
   const std::map<std::string, std::function<void()>> operations_{
       {"connect", [this] { connect(); }},
+      {"concurrently", [this] { concurrently(); }},
       {"create_bucket", [this] { create_bucket(); }},
       {"buckets", [this] { buckets(); }},
       {"drop_bucket", [this] { must(client_->drop_bucket(text("bucket"), timeout())); }},
@@ -343,7 +370,7 @@ class Driver {
   Session session_;
   std::random_device random_;
   bool discovers_ = false;
-  std::unique_ptr<Client> client_;
+  std::shared_ptr<Client> client_;
   std::map<std::string, Watcher> watchers_;
   std::map<std::string, Held> locks_;
 };
