@@ -5,6 +5,8 @@
 export type Bytes = string | Uint8Array;
 /** The fields that lead to a leaf of a map, the outermost first; or a single field. */
 export type Path = Bytes | readonly Bytes[];
+/** Keys with their values: a Map, an array of pairs, or a plain object. */
+export type Entries = Iterable<readonly [Bytes, Bytes]> | Readonly<Record<string, Bytes>>;
 export type Level = "one" | "local" | "quorum" | "all";
 export type LeafPolicy = "register" | "counter" | "flag" | "set";
 /** The name of a gRPC status code, such as "UNAVAILABLE". */
@@ -25,10 +27,12 @@ export interface Credentials {
 export function credentialsFromEnvironment(): Credentials;
 
 export interface ClientOptions extends Credentials {
-  /** Of each call, with all its retries. Default: 10,000. At most 60,000. */
+  /** Of each call, with all its retries and its time in the client's queue. Default: 10,000. At most 60,000. */
   timeoutMs?: number;
   /** Default: the node's `default_level`. */
   level?: Level;
+  /** Never opens a shared stream: for proxies that must see or balance each call. */
+  unaryOnly?: boolean;
 }
 
 export interface CallOptions {
@@ -187,6 +191,16 @@ export interface Bucket {
   readonly name: string;
   get(key: Bytes, options?: GetOptions): Promise<Read>;
   put(key: Bytes, value: Bytes, options?: ConditionalOptions & Expiry): Promise<Written>;
+  /**
+   * Reads any number of keys, and returns them in the order given. It is no snapshot. Throws the first key's error.
+   * The timeout applies to each group of 250 keys. In a session, the keys are read one at a time.
+   */
+  getMany(keys: Iterable<Bytes>, options?: GetOptions): Promise<Read[]>;
+  /**
+   * Writes any number of distinct keys, in groups like getMany(). It is not atomic.
+   * If a put fails, it throws NotApplied if nothing can have been stored, and otherwise PartlyApplied.
+   */
+  putMany(entries: Entries, options?: WriteOptions & Expiry): Promise<Written[]>;
   /** Also deletes a whole set or map, leaf by leaf and without a token or condition. If that was empty, `acks` is 0. */
   delete(key: Bytes, options?: ConditionalOptions): Promise<Written>;
   /**
@@ -287,6 +301,11 @@ export class TokenTooOld extends NotApplied {}
 export class OutcomeUnknown extends DunlinError {
   /** Repeat the same write with this id within 10 minutes, and it counts once. */
   readonly requestId: Buffer | undefined;
+}
+/** Some puts of putMany() have failed. Repeat the whole call with `requestId`, and each put counts once. */
+export class PartlyApplied extends OutcomeUnknown {
+  /** The outcome for each key, in the order given. */
+  readonly results: (Written | DunlinError)[];
 }
 export class Siblings extends DunlinError {}
 export class LockLost extends DunlinError {}

@@ -1,9 +1,10 @@
-const { randomBytes } = require("node:crypto");
 const { ConditionFailed, NotApplied, Siblings, isFailedCondition } = require("./errors");
 const input = require("./input");
 const { LockKey } = require("./lock/key");
 const { Taking } = require("./lock/taking");
+const { getAll, putAll } = require("./many");
 const { removeLeaves } = require("./removal");
+const { newRequestId } = require("./request-id");
 const { scan } = require("./scan");
 const { backoff } = require("./scope");
 const { Session } = require("./session");
@@ -80,6 +81,29 @@ class Bucket {
   async put(key, value, options = {}) {
     input.options(options, ...WRITE, "token", "condition", "ttlMs");
     return this.#write(KeyValue.Put, key, { value: input.bytes("value", value) }, options);
+  }
+
+  /** @type {api.Bucket["getMany"]} */
+  async getMany(keys, options = {}) {
+    input.options(options, ...GET);
+    const requests = input.list("keys", keys).map((key) => this.#about(key, options));
+    return this.#inTurn(options, (whole) =>
+      getAll(requests, whole, async (request, turn) => new Read(await this.#read(KeyValue.Get, request, turn))),
+    );
+  }
+
+  /** @type {api.Bucket["putMany"]} */
+  async putMany(entries, options = {}) {
+    input.options(options, ...WRITE, "ttlMs");
+    // A request id is scoped to its key, so one id serves all keys, and repeats the whole call.
+    const first_attempt = input.bytes("requestId", options.requestId ?? "").length === 0;
+    const common = first_attempt ? { ...options, requestId: newRequestId() } : options;
+    const requests = input
+      .entries(entries)
+      .map(([key, value]) => this.#writeRequest(key, { value, first_attempt }, common));
+    return this.#inTurn(options, (whole) =>
+      putAll(requests, whole, async (request, turn) => toWritten(await this.#send(KeyValue.Put, request, turn))),
+    );
   }
 
   /** @type {api.Bucket["delete"]} */
@@ -322,7 +346,7 @@ class Bucket {
   /** @param {UpdateRequest & {request_id: Buffer}} request @param {api.Leaf[]} leaves @param {Turn} turn */
   async #remove(request, leaves, turn) {
     const last = await removeLeaves(
-      { ...request, remove: true, request_id: request.request_id.length > 0 ? request.request_id : randomBytes(16) },
+      { ...request, remove: true, request_id: request.request_id.length > 0 ? request.request_id : newRequestId() },
       leaves,
       (update) => this.#send(KeyValue.Update, update, turn),
       // In a session each write needs the session of the answer before, which rules out batches.

@@ -14,10 +14,10 @@ class Client {
 
   /** @param {string | readonly string[]} addresses @param {api.ClientOptions} options */
   constructor(addresses, options = {}) {
-    input.options(options, "timeoutMs", "level", ...CREDENTIALS);
+    input.options(options, "timeoutMs", "level", "unaryOnly", ...CREDENTIALS);
     input.level(options.level);
     const endpoints = input.endpoints(addresses);
-    this.#cluster = new Cluster(endpoints, Identity.from(options, endpoints), options.timeoutMs);
+    this.#cluster = new Cluster(endpoints, Identity.from(options, endpoints), options);
     this.#level = options.level;
   }
 

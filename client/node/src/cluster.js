@@ -1,12 +1,14 @@
 // Failover and retries. Every request of the package goes through Cluster.run.
-const { randomBytes } = require("node:crypto");
 const { Connection } = require("./connection");
+const { LARGEST_REQUEST_BYTES } = require("./dispatch/shared-stream");
 const { NotApplied, OutcomeUnknown } = require("./errors");
 const input = require("./input");
+const { newRequestId } = require("./request-id");
 const { Scope, backoff } = require("./scope");
 const { Failure, isTransient } = require("./wire");
 /** @import * as api from "./api" */
 /** @import { Identity } from "./credentials" */
+/** @import { TimeLimits } from "./dispatch/operation" */
 /** @import { Method } from "./wire" */
 
 /**
@@ -19,7 +21,19 @@ const { Failure, isTransient } = require("./wire");
  * @property {string} [only] the address of the only node to ask
  * @property {api.Code[]} [askOthersAfter] rejections that may hold for one node only
  * @property {boolean} [awaitsAll] after such a rejection, it also waits for nodes that are away
+ * @property {boolean} [isUrgent] it does not wait behind the client's other calls
  */
+
+/**
+ * @template T
+ * @typedef {(connection: Connection, deadline: number, limits: TimeLimits) => Promise<T>} Attempt
+ * `deadline` is that of an attempt that starts at once.
+ */
+
+/** @typedef {"small" | "large"} Lane Large messages have their own connection, so that they do not delay small ones. */
+
+// How many unary calls a connection has in flight. With many more, a busy machine lets all of them time out together.
+const UNARY_CALLS = { small: 128, large: 32 };
 
 // An attempt that is cut short would turn a clear rejection into an unknown outcome.
 const TIME_FOR_ANSWER_MS = 200;
@@ -29,14 +43,19 @@ const SHORTEST_SILENCE_MS = 1000;
 class Cluster {
   #scope = new Scope();
   #preferred = 0;
-  /** @type {Connection[]} */
-  #connections = [];
+  /** @type {Record<Lane, Connection[]>} by the index of the endpoint */
+  #connections = { small: [], large: [] };
+  #unaryOnly;
   #endpoints;
   #identity;
   #timeoutMs;
 
-  /** @param {import("./connection").Endpoint[]} endpoints @param {Identity} identity @param {number} timeoutMs */
-  constructor(endpoints, identity, timeoutMs = 10_000) {
+  /**
+   * @param {import("./connection").Endpoint[]} endpoints @param {Identity} identity
+   * @param {Pick<api.ClientOptions, "timeoutMs" | "unaryOnly">} options
+   */
+  constructor(endpoints, identity, { timeoutMs = 10_000, unaryOnly = false }) {
+    this.#unaryOnly = input.flag("unaryOnly", unaryOnly);
     this.#endpoints = endpoints;
     this.#identity = identity;
     this.#timeoutMs = input.timeout(timeoutMs);
@@ -44,7 +63,7 @@ class Cluster {
 
   close() {
     this.#scope.cancel();
-    for (const connection of this.#connections) connection?.retire();
+    for (const connection of Object.values(this.#connections).flat()) connection.retire();
   }
 
   /** @param {api.CallOptions} options @returns {Plan} */
@@ -57,8 +76,9 @@ class Cluster {
    * @template Request, Response
    * @param {Method<Request, Response>} method @param {NoInfer<Request>} request @param {Plan} plan
    */
-  call(method, request, plan) {
-    return this.run(plan, (connection, deadline) => connection.call(method, request, plan.scope, deadline));
+  async call(method, request, plan) {
+    const bytes = serialize(method, request);
+    return this.run(plan, ({ dispatcher }, _, limits) => dispatcher.send(method, bytes, plan, limits), laneOf(bytes));
   }
 
   /**
@@ -70,19 +90,24 @@ class Cluster {
    */
   async write(method, request, plan, onFailure) {
     if (!request.request_id?.length) {
-      request.request_id = randomBytes(16);
+      request.request_id = newRequestId();
       request.first_attempt = true;
     }
-    try {
-      return await this.run({ ...plan, write: "repeatable" }, async (connection, deadline) => {
-        const response = await connection.call(method, request, plan.scope, deadline).catch((failure) => {
-          if (failure.mayBeApplied) request.first_attempt = false;
-          onFailure?.(failure);
-          throw failure;
-        });
-        request.first_attempt = false;
-        return response;
+    let bytes = serialize(method, request);
+    /** @type {Attempt<Response>} */
+    const attempt = ({ dispatcher }, _, limits) =>
+      dispatcher.send(method, bytes, plan, limits).catch((failure) => {
+        if (failure.mayBeApplied && request.first_attempt) {
+          request.first_attempt = false;
+          bytes = serialize(method, request);
+        }
+        onFailure?.(failure);
+        throw failure;
       });
+    try {
+      const response = await this.run({ write: "repeatable", ...plan }, attempt, laneOf(bytes));
+      request.first_attempt = false;
+      return response;
     } catch (error) {
       if (error instanceof OutcomeUnknown) error.requestId = Buffer.from(request.request_id);
       throw error;
@@ -92,28 +117,24 @@ class Cluster {
   /**
    * Asks the nodes in rounds, each once in a round.
    * @template T
-   * @param {Plan} plan @param {(connection: Connection, deadline: number) => Promise<T>} attempt
+   * @param {Plan} plan @param {Attempt<T>} attempt @param {Lane} lane
    * @returns {Promise<T>}
    */
-  async run(plan, attempt) {
+  async run(plan, attempt, lane = "small") {
     if (this.#endpoints.length === 0) throw new NotApplied("UNAVAILABLE", "no endpoint was given");
     const retries = new Retries(plan, this.#endpoints.length);
     do {
       for (const index of this.#order(plan)) {
         if (plan.scope.isEnded) throw retries.error();
-        const connection = this.#connection(index);
-        connection.acquire();
         try {
-          await connection.connect(plan.scope, retries.attemptDeadline());
-          const result = await attempt(connection, retries.attemptDeadline());
+          const result = await this.#attemptAt(index, lane, plan.scope, retries, attempt);
           if (!plan.only) this.#preferred = index;
           return result;
         } catch (failure) {
           if (!(failure instanceof Failure)) throw failure;
-          if (failure.isTransient && !failure.retryAfterMs && !plan.scope.isEnded) this.avoid(connection.address);
+          const { address } = this.#endpoints[index];
+          if (failure.isTransient && !failure.retryAfterMs && !plan.scope.isEnded) this.avoid(address);
           if (!(await retries.allowNextNode(failure))) throw retries.error();
-        } finally {
-          connection.release();
         }
       }
     } while (await retries.allowNextRound());
@@ -135,12 +156,48 @@ class Cluster {
     return order.filter((index) => !only || this.#endpoints[index].address === only);
   }
 
-  /** @param {number} index */
-  #connection(index) {
-    if (this.#connections[index]?.isRetired ?? true) {
-      this.#connections[index] = new Connection(this.#endpoints[index], this.#identity);
+  /**
+   * @template T
+   * @param {number} index @param {Lane} lane @param {Scope} scope @param {Retries} retries @param {Attempt<T>} attempt
+   * @returns {Promise<T>}
+   */
+  async #attemptAt(index, lane, scope, retries, attempt) {
+    const connection = this.#connection(index, lane);
+    connection.acquire();
+    try {
+      await connection.connect(scope, retries.attemptDeadline());
+      return await attempt(connection, retries.attemptDeadline(), retries.limits());
+    } catch (failure) {
+      if (!(failure instanceof Failure && failure.isLeftOut) || lane === "large" || scope.isEnded) throw failure;
+    } finally {
+      connection.release();
     }
-    return this.#connections[index];
+    return this.#attemptAt(index, "large", scope, retries, attempt);
+  }
+
+  /** @param {number} index @param {Lane} lane */
+  #connection(index, lane) {
+    const connections = this.#connections[lane];
+    if (connections[index]?.isRetired ?? true) {
+      const dispatch = { unaryOnly: this.#unaryOnly || lane === "large", unaryCalls: UNARY_CALLS[lane] };
+      connections[index] = new Connection(this.#endpoints[index], this.#identity, dispatch);
+    }
+    return connections[index];
+  }
+}
+
+/** @param {Buffer} request @returns {Lane} */
+const laneOf = (request) => (request.length > LARGEST_REQUEST_BYTES ? "large" : "small");
+
+/**
+ * @template Request
+ * @param {Method<Request, unknown>} method @param {Request} request
+ */
+function serialize(method, request) {
+  try {
+    return method.requestSerialize(request);
+  } catch (error) {
+    throw input.invalid(`the request does not fit the message of ${method.path}: ${error}`);
   }
 }
 
@@ -176,6 +233,11 @@ class Retries {
     this.#growsAttempts = nodes === 1 && plan.attemptMs === undefined;
   }
 
+  /** @returns {TimeLimits} */
+  limits() {
+    return { deadline: this.#deadline, attemptMs: this.#attemptMs };
+  }
+
   attemptDeadline() {
     return Math.min(performance.now() + this.#attemptMs, this.#deadline);
   }
@@ -187,6 +249,8 @@ class Retries {
     this.#round.push(failure);
     if (failure.isAnswer && (!failure.isTransient || (this.#answer?.isTransient ?? true))) this.#answer = failure;
     this.#mayBeStored ||= isUnknown;
+    // A strict key may have forgotten the request id. No later attempt can learn the outcome.
+    if (isUnknown && failure.code === "FAILED_PRECONDITION") return false;
     if (isUnknown ? write === "once" : !failure.isTransient && !askOthersAfter?.includes(failure.code)) return false;
     return failure.retryAfterMs > 0 ? this.#wait(failure.retryAfterMs) : performance.now() < this.#deadline;
   }

@@ -1,12 +1,12 @@
 const grpc = require("@grpc/grpc-js");
-const { Admin, Failure } = require("./wire");
+const { Dispatcher } = require("./dispatch/dispatcher");
+const { LONGEST_CALL_MS } = require("./dispatch/operation");
+const { Admin, Failure, Multiplex } = require("./wire");
 /** @import { Identity } from "./credentials" */
 /** @import { Scope } from "./scope" */
 /** @import { Method } from "./wire" */
 
 const { READY, TRANSIENT_FAILURE } = grpc.connectivityState;
-// Nodes reject a deadline of more than a minute.
-const LONGEST_CALL_MS = 59_000;
 
 // A proxy would take these targets of gRPC for its own machine.
 const LOOPBACK_TARGET = /^((dns|ipv4|ipv6):(.*\/)?)?(localhost|127(\.\d+){3}|\[::1\])(:|$)/;
@@ -24,17 +24,45 @@ const CHANNEL_OPTIONS = {
 
 /** @typedef {{address: string, host?: string}} Endpoint Without `host`, gRPC interprets `address`. */
 
+/**
+ * gRPC keeps the process alive while any call is open, even an idle shared stream, and has no option against that.
+ * The credentials are the only place where it hands out its sockets, so this makes them ignore gRPC's ref().
+ * @param {grpc.ChannelCredentials} credentials
+ */
+function unrefSockets(credentials) {
+  const createConnector = credentials._createSecureConnector;
+  credentials._createSecureConnector = (...parameters) => {
+    const connector = createConnector.apply(credentials, parameters);
+    const { connect } = connector;
+    connector.connect = async (socket) => {
+      const connected = await connect.call(connector, socket);
+      connected.socket.ref = () => connected.socket;
+      return connected;
+    };
+    return connector;
+  };
+}
+
 /** A channel to one node. After a failure it takes no new calls, and closes when its last call ends. */
 class Connection {
   isRetired = false;
   #users = 0;
   #client;
   #identity;
+  /** @type {NodeJS.Timeout | undefined} keeps the process alive while the connection has users */
+  #keepAlive;
+  /** @type {Promise<void> | undefined} shared by all calls that wait for the channel */
+  #stateChange;
+  /** @type {Promise<string> | undefined} */
+  #knownObstacle;
 
-  /** @param {Endpoint} endpoint @param {Identity} identity */
-  constructor({ address, host }, identity) {
+  /** @param {Endpoint} endpoint @param {Identity} identity @param {import("./dispatch/dispatcher").DispatchOptions} dispatch */
+  constructor({ address, host }, identity, dispatch) {
     const [credentials, options] = identity.forChannel(host);
+    unrefSockets(credentials);
     this.address = address;
+    /** @type {Dispatcher} */
+    this.dispatcher = new Dispatcher(this, dispatch);
     this.#identity = identity;
     this.#client = host
       ? new grpc.Client(`dns:${address}`, credentials, { ...CHANNEL_OPTIONS, ...options })
@@ -45,16 +73,26 @@ class Connection {
   }
 
   acquire() {
-    this.#users++;
+    if (this.#users++ === 0) this.#keepAlive = setInterval(() => {}, LONGEST_CALL_MS);
   }
 
   release() {
-    if (--this.#users === 0 && this.isRetired) this.#client.close();
+    if (--this.#users > 0) return;
+    clearInterval(this.#keepAlive);
+    if (this.isRetired) this.#close();
   }
 
+  /** Requests that have not been sent fail, so that their calls try another connection. */
   retire() {
-    if (this.#users === 0 && !this.isRetired) this.#client.close();
+    if (this.isRetired) return;
     this.isRetired = true;
+    if (this.#users === 0) this.#close();
+    else this.dispatcher.schedule();
+  }
+
+  #close() {
+    this.dispatcher.close();
+    this.#client.close();
   }
 
   /**
@@ -73,7 +111,13 @@ class Connection {
         const reason = left > 0 ? await this.#obstacle(scope, deadline) : "no answer in time";
         throw new Failure("UNAVAILABLE", `cannot connect to ${this.address}: ${reason}`);
       }
-      await scope.sleep(left, new Promise((changed) => channel.watchConnectivityState(state, Infinity, changed)));
+      this.#stateChange ??= new Promise((changed) =>
+        channel.watchConnectivityState(channel.getConnectivityState(false), Infinity, () => {
+          this.#stateChange = undefined;
+          changed();
+        }),
+      );
+      await scope.sleep(left, this.#stateChange);
     }
   }
 
@@ -82,18 +126,26 @@ class Connection {
    * @param {Scope} scope @param {number} deadline
    */
   #obstacle(scope, deadline) {
-    return this.call(Admin.WhoAmI, {}, scope, deadline).then(
+    this.#knownObstacle ??= this.call(Admin.WhoAmI, Buffer.alloc(0), scope, deadline).then(
       () => "it was not ready",
       ({ message }) => message.replace(/^.*(Last error|broke off): (Error: )?|\.? Resolution note.*/gs, ""),
     );
+    return this.#knownObstacle;
+  }
+
+  /** Opens the call of a shared stream. It does not count as a user of the connection. */
+  multiplex() {
+    const { path, requestSerialize, responseDeserialize } = Multiplex;
+    return this.#client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, this.#identity.metadata());
   }
 
   /**
-   * @template Request, Response
-   * @param {Method<Request, Response>} method @param {Request} request @param {Scope} scope @param {number} deadline
+   * Sends a serialized request as a unary call, without waiting in the dispatcher's queue.
+   * @template Response
+   * @param {Method<never, Response>} method @param {Buffer} request @param {Scope} scope @param {number} deadline
    * @returns {Promise<Response>}
    */
-  call({ path, requestSerialize, responseDeserialize }, request, scope, deadline) {
+  call({ path, responseDeserialize }, request, scope, deadline) {
     const metadata = this.#identity.metadata();
     // Lets a failure carry a long session. Node.js takes 64 KiB of headers.
     metadata.set("kv-max-metadata-bytes", "45000");
@@ -108,7 +160,7 @@ class Connection {
       const forget = scope.onEnd(() => call.cancel());
       const call = this.#client.makeUnaryRequest(
         path,
-        requestSerialize,
+        (bytes) => bytes,
         responseDeserialize,
         request,
         metadata,

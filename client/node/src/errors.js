@@ -22,6 +22,11 @@ class OutcomeUnknown extends DunlinError {
   requestId;
 }
 
+class PartlyApplied extends OutcomeUnknown {
+  /** @type {(api.Written | DunlinError)[]} */
+  results = [];
+}
+
 /** @param {unknown} error @returns {error is NotApplied} */
 const isFailedCondition = (error) => error instanceof NotApplied && ["ALREADY_EXISTS", "ABORTED"].includes(error.code);
 
@@ -33,6 +38,7 @@ module.exports = {
   LockHeld,
   TokenTooOld,
   OutcomeUnknown,
+  PartlyApplied,
   Siblings,
   LockLost,
 };

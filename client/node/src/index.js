@@ -7,6 +7,7 @@ const {
   LockHeld,
   TokenTooOld,
   OutcomeUnknown,
+  PartlyApplied,
   Siblings,
   LockLost,
 } = require("./errors");
@@ -23,6 +24,7 @@ module.exports = {
   LockHeld,
   TokenTooOld,
   OutcomeUnknown,
+  PartlyApplied,
   Siblings,
   LockLost,
 };

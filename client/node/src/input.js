@@ -60,6 +60,34 @@ function amount(given) {
   throw mustBe("amount", "a safe integer, or a bigint of 64 bits", given);
 }
 
+/**
+ * A string or a Buffer is iterable too, but is surely meant as one item.
+ * @template T
+ * @param {string} name @param {Iterable<T>} given
+ */
+function list(name, given) {
+  if (typeof given === "object" && given?.[Symbol.iterator] && !(given instanceof Uint8Array)) return [...given];
+  throw mustBe(name, "an array or another iterable", given);
+}
+
+/**
+ * Returns pairs of a key and a value. The puts of one key would race, so a key must not repeat.
+ * @param {api.Entries} given
+ */
+function entries(given) {
+  const isRecord = Object.prototype.toString.call(given) === "[object Object]" && !(Symbol.iterator in given);
+  const seen = new Set();
+  return list("entries", isRecord ? Object.entries(given) : /** @type {Iterable<unknown>} */ (given)).map((entry) => {
+    if (!Array.isArray(entry) || entry.length !== 2) throw mustBe("an entry", "a pair [key, value]", entry);
+    const key = bytes("key", entry[0]);
+    const name = key.toString("latin1");
+    if (seen.has(name))
+      throw invalid(`the key ${inspect(`${key}`, { maxStringLength: 60 })} is given twice: pass each key once`);
+    seen.add(name);
+    return [key, bytes("value", entry[1])];
+  });
+}
+
 /** @param {api.Path} given */
 const path = (given) => (Array.isArray(given) ? given : [given]).map((field) => bytes("path", field));
 
@@ -115,6 +143,8 @@ module.exports = {
   integer,
   timeout,
   amount,
+  list,
+  entries,
   path,
   level,
   durability,

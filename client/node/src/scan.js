@@ -25,8 +25,11 @@ function successor(key) {
  */
 async function* scan(cluster, request, plan) {
   for (;;) {
-    const stream = await cluster.run(plan, (connection, deadline) =>
-      connection.stream(KeyValue.Scan, request, plan.scope, { deadline, silenceMs: plan.timeoutMs }),
+    const stream = await cluster.run(
+      plan,
+      (connection, deadline) =>
+        connection.stream(KeyValue.Scan, request, plan.scope, { deadline, silenceMs: plan.timeoutMs }),
+      "large",
     );
     let hasMoved = false;
     try {

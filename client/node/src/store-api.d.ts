@@ -14,6 +14,8 @@ export interface StoreOptions {
   key?: Buffer;
   user?: string;
   password?: string;
+  /** Never opens a shared stream for Get, Put, Delete and Update. */
+  unaryOnly?: boolean;
 }
 
 export class Store {

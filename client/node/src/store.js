@@ -36,12 +36,12 @@ class Store {
   #cluster;
 
   /** @param {readonly string[]} endpoints @param {api.StoreOptions} options */
-  constructor(endpoints, { authority, certificate, key, user, password } = {}) {
+  constructor(endpoints, { authority, certificate, key, user, password, unaryOnly } = {}) {
     if ((user || certificate) && !authority) throw new Error("a login needs TLS: give the cluster's authority");
     const context = authority && createSecureContext({ ca: authority, cert: certificate, key });
     // Any target of gRPC will do, such as dns:///host:port or unix:path.
     const targets = endpoints.map((address) => ({ address }));
-    this.#cluster = new Cluster(targets, new Identity(() => context, { user, password }));
+    this.#cluster = new Cluster(targets, new Identity(() => context, { user, password }), { unaryOnly });
   }
 
   /** @type {api.Store["call"]} */

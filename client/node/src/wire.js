@@ -1,11 +1,12 @@
 // The gRPC methods and their messages.
 const { status } = require("@grpc/grpc-js");
 const loader = require("@grpc/proto-loader");
+const schema = require("./schema.json");
 /** @import { ServiceError } from "@grpc/grpc-js" */
 /** @import * as api from "./api" */
 
 /** @type {Record<string, any>} */
-const types = loader.fromJSON(/** @type {object} */ (require("./schema.json")), {
+const types = loader.fromJSON(/** @type {object} */ (schema), {
   longs: String,
   enums: String,
   defaults: true,
@@ -24,6 +25,28 @@ const Admin = types["kv.v1.Admin"];
  * @property {(bytes: Buffer) => Response} responseDeserialize
  */
 
+/** @type {Map<object, string>} */
+const STREAM_FIELDS = new Map(["Get", "Put", "Delete", "Update"].map((name) => [KeyValue[name], name.toLowerCase()]));
+
+/**
+ * The field of MultiplexRequest.Operation for requests of `method`; undefined if the shared stream does not carry them.
+ * @param {object} method
+ */
+const streamFieldOf = (method) => STREAM_FIELDS.get(method);
+
+/**
+ * A request is serialized early, because its size decides how it is sent. A message field and a bytes field have the
+ * same encoding, so this variant of MultiplexRequest embeds the serialized requests.
+ * @returns {(message: object) => Buffer}
+ */
+function multiplexSerializer() {
+  const Request = JSON.parse(JSON.stringify(schema.nested.kv.nested.v1.nested.MultiplexRequest));
+  for (const field of STREAM_FIELDS.values()) Request.nested.Operation.fields[field].type = "bytes";
+  return /** @type {typeof types} */ (loader.fromJSON({ nested: { Request } })).Request.serialize;
+}
+
+const Multiplex = { ...KeyValue.Multiplex, requestSerialize: multiplexSerializer() };
+
 /** @param {ServiceError} error @returns {import("../generated/kv/v1/Failure").Failure__Output | undefined} */
 function detailsOf(error) {
   try {
@@ -37,11 +60,16 @@ function detailsOf(error) {
   return undefined;
 }
 
+/** @param {number} code */
+const nameOf = (code) => /** @type {api.Code} */ (status[code] ?? "UNKNOWN");
+
 /** Why one attempt at one node failed. */
 class Failure extends Error {
   /** The node said so itself. */
   isAnswer = false;
   mayBeApplied = false;
+  /** The value is too large for the shared stream. */
+  isLeftOut = false;
   retryAfterMs = 0;
   /** @type {Buffer | undefined} */
   session;
@@ -57,23 +85,34 @@ class Failure extends Error {
    * @param {ServiceError} error @param {string} address
    */
   static from(error, address) {
-    const code = /** @type {api.Code} */ (status[error.code] ?? "UNKNOWN");
+    const code = nameOf(error.code);
     const details = detailsOf(error);
-    if (details) {
-      return Object.assign(new Failure(code, details.message), {
-        isAnswer: true,
-        mayBeApplied: details.outcome !== "NOT_APPLIED",
-        retryAfterMs: Number(details.retry_after_ms),
-        session: details.session,
-      });
-    }
+    if (details) return Failure.answered({ ...details, code: error.code });
     if (code === "UNIMPLEMENTED" && !error.details) {
       return new Failure(code, `${address} does not offer this call: it is no node's client port, or an older version`);
     }
-    const failure =
-      code === "DEADLINE_EXCEEDED"
-        ? new Failure(code, `${address} did not answer in time`)
-        : new Failure("UNAVAILABLE", `the request to ${address} broke off: ${error.details}`);
+    return code === "DEADLINE_EXCEEDED" ? Failure.timedOut(address) : Failure.brokenOff(address, error.details);
+  }
+
+  /** @param {import("../generated/kv/v1/Failure").Failure__Output} details what the node has answered */
+  static answered({ code, message, outcome, left_out, retry_after_ms, session }) {
+    return Object.assign(new Failure(nameOf(code), message), {
+      isAnswer: true,
+      mayBeApplied: outcome !== "NOT_APPLIED",
+      isLeftOut: left_out,
+      retryAfterMs: Number(retry_after_ms),
+      session,
+    });
+  }
+
+  /** The request was sent. @param {string} address */
+  static timedOut(address) {
+    return Object.assign(new Failure("DEADLINE_EXCEEDED", `${address} did not answer in time`), { mayBeApplied: true });
+  }
+
+  /** The request was sent. @param {string} address @param {string} reason */
+  static brokenOff(address, reason) {
+    const failure = new Failure("UNAVAILABLE", `the request to ${address} broke off: ${reason}`);
     return Object.assign(failure, { mayBeApplied: true });
   }
 
@@ -89,4 +128,4 @@ const isTransient = (code) => ["UNAVAILABLE", "RESOURCE_EXHAUSTED", "DEADLINE_EX
 /** @param {import("../generated/kv/v1/Leaf").Leaf__Output | null} message */
 const toLeaf = (message) => /** @type {api.Leaf | undefined} */ (message ?? undefined);
 
-module.exports = { KeyValue, Admin, Failure, isTransient, toLeaf };
+module.exports = { KeyValue, Admin, Multiplex, Failure, isTransient, streamFieldOf, toLeaf };

@@ -33,6 +33,13 @@ test("a failure that names no outcome promises nothing, and a drop is sent once"
   await assert.rejects(client.dropBucket("b"), { name: "OutcomeUnknown" });
 });
 
+test("a request id that may be forgotten is not retried, and does not count against the node", async (t) => {
+  const Update = () => failure("FAILED_PRECONDITION", { outcome: "UNKNOWN" });
+  const { bucket } = await start(t, { Update }, { Update: () => ({}) });
+  for (let i = 0; i < 2; i++)
+    await assert.rejects(bucket.add("k", 1), { name: "OutcomeUnknown", code: "FAILED_PRECONDITION" });
+});
+
 test("an aborted write is unknown only if it was sent", async (t) => {
   const controller = new AbortController();
   const { signal } = controller;

@@ -1,4 +1,5 @@
 // Nodes that answer as a test says.
+const { setTimeout: sleep } = require("node:timers/promises");
 const grpc = require("@grpc/grpc-js");
 const loader = require("@grpc/proto-loader");
 const { Client } = require("dunlin");
@@ -39,4 +40,12 @@ async function start(t, ...nodes) {
 
 const never = () => new Promise(() => {});
 
-module.exports = { failure, never, start, startNode };
+const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
+
+async function until(condition) {
+  for (const deadline = Date.now() + 60_000; !(await condition()); await sleep(2)) {
+    if (Date.now() > deadline) throw new Error(`waited in vain for ${condition}`);
+  }
+}
+
+module.exports = { failure, never, start, startNode, times, until };

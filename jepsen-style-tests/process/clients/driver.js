@@ -30,11 +30,12 @@ async function collect(state) {
 
 // Each takes the bucket, the request, and the options that the request has.
 const operations = {
-  async connect(_, { endpoints, user, password, ...files }) {
+  async connect(_, { endpoints, user, password, unary_only: unaryOnly, ...files }) {
     await close();
     const { authority_file: authorityFile, certificate_file: certificateFile, key_file: keyFile } = files;
-    client = new Client(endpoints, { authorityFile, certificateFile, keyFile, user, password });
+    client = new Client(endpoints, { authorityFile, certificateFile, keyFile, user, password, unaryOnly });
   },
+  concurrently: async (_, { requests }) => ({ answers: await Promise.all(requests.map(answer)) }),
   create_bucket: (bucket, { policy, merge }, options) =>
     client.createBucket(bucket.name, policy, { ...options, merge }).then(nothing),
   async buckets(_, { level }, options) {
@@ -46,6 +47,10 @@ const operations = {
     return { values: values.map(String), token: encode(token), expires_ms: expiresMs };
   },
   put: async (bucket, { key, value }, options) => ({ token: encode((await bucket.put(key, value, options)).token) }),
+  async get_many(bucket, { keys }, options) {
+    return { values: (await bucket.getMany(keys, options)).map(({ values }) => values.map(String)) };
+  },
+  put_many: (bucket, { entries }, options) => bucket.putMany(entries, options).then(nothing),
   delete: deleteKey,
   set_delete: deleteKey,
   map_delete: deleteKey,

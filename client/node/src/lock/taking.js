@@ -36,7 +36,8 @@ class Taking {
       ttlMs: input.integer("a lock's ttlMs", ttlMs, 1000, DAY_MS),
       minHoldMs: input.integer("minHoldMs", options.minHoldMs, 0, DAY_MS),
       published: publication(value),
-      plan: key.cluster.plan({ timeoutMs: options.timeoutMs }), // the signal ends only the wait
+      // The signal ends only the wait. A burst of other calls must not delay the renewals.
+      plan: { ...key.cluster.plan({ timeoutMs: options.timeoutMs }), isUrgent: true },
       onLost,
     };
     this.#own = `${input.text("holder", holder)} #${id}.`;

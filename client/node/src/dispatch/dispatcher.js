@@ -1,0 +1,139 @@
+const { Failure, streamFieldOf } = require("../wire");
+const { Operation } = require("./operation");
+const { SharedStream } = require("./shared-stream");
+const { Streams } = require("./streams");
+/** @import { Plan } from "../cluster" */
+/** @import { Connection } from "../connection" */
+/** @import { Method } from "../wire" */
+/** @import { TimeLimits } from "./operation" */
+
+/**
+ * @typedef {object} DispatchOptions
+ * @property {boolean} unaryOnly
+ * @property {number} unaryCalls how many may be in flight
+ */
+
+// The share of its remaining time that a call may wait in a queue. Without this limit, an overloaded client would send
+// every request just before its deadline, and all of them would end with an unknown outcome.
+const QUEUE_SHARE = 0.8;
+
+/**
+ * Sends the requests of one connection, on the shared stream if possible, and limits how many are in flight. The others
+ * wait in order of arrival. Requests from one turn of the event loop share a message.
+ */
+class Dispatcher {
+  #connection;
+  #streams;
+  #freeUnaryCalls;
+  /** @type {Record<"urgent" | "unary" | "streamable", Set<Operation>>} served in this order */
+  #queues = { urgent: new Set(), unary: new Set(), streamable: new Set() };
+  #isScheduled = false;
+  /** When a request was last sent. */
+  #progressAt = 0;
+
+  /** @param {Connection} connection @param {DispatchOptions} options */
+  constructor(connection, { unaryOnly, unaryCalls }) {
+    this.#connection = connection;
+    this.#freeUnaryCalls = unaryCalls;
+    const events = { onChange: () => this.schedule(), onNodeLost: () => connection.retire() };
+    const open = () => new SharedStream(connection.multiplex(), connection.address, events);
+    this.#streams = unaryOnly ? undefined : new Streams(open);
+  }
+
+  /**
+   * Makes one attempt. It rejects with a Failure.
+   * @template Response
+   * @param {Method<never, Response>} method @param {Buffer} request @param {Plan} plan @param {TimeLimits} limits
+   */
+  send(method, request, { scope, isUrgent }, limits) {
+    const result = new Promise((resolve, reject) => {
+      const operation = new Operation(method, request, scope, limits, resolve, reject);
+      const queue = this.#queues[isUrgent ? "urgent" : streamFieldOf(method) ? "streamable" : "unary"];
+      const now = performance.now();
+      queue.add(operation);
+      this.#limitWait(operation, queue, now, now + QUEUE_SHARE * (limits.deadline - now));
+      this.schedule();
+    });
+    return /** @type {Promise<Response>} */ (result);
+  }
+
+  /** Serves the queues at the end of this turn of the event loop. */
+  schedule() {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
+      for (const queue of Object.values(this.#queues)) this.#serve(queue);
+      this.#streams?.flush();
+    });
+  }
+
+  close() {
+    this.#streams?.cancel();
+  }
+
+  /**
+   * The operation stays in its queue until `latest`, unless the queues stand still for the length of an attempt.
+   * @param {Operation} operation @param {Set<Operation>} queue @param {number} since @param {number} latest
+   */
+  #limitWait(operation, queue, since, latest) {
+    operation.wait(Math.min(operation.attemptMs, latest - since), () => {
+      const now = performance.now();
+      if (!operation.scope.isEnded && now < latest && this.#progressAt > since) {
+        this.#limitWait(operation, queue, now, latest);
+      } else {
+        queue.delete(operation);
+        operation.fail(this.#expired());
+      }
+    });
+  }
+
+  /** @param {Set<Operation>} queue */
+  #serve(queue) {
+    const { address } = this.#connection;
+    for (const operation of queue) {
+      const now = performance.now();
+      if (this.#connection.isRetired) operation.fail(new Failure("UNAVAILABLE", `the connection to ${address} failed`));
+      else if (now >= operation.deadline) operation.fail(this.#expired());
+      else if (this.#start(operation, now, queue === this.#queues.urgent)) this.#progressAt = now;
+      else return;
+      queue.delete(operation);
+    }
+  }
+
+  /**
+   * Returns false if the operation has to wait.
+   * @param {Operation} operation @param {number} now @param {boolean} isUrgent
+   */
+  #start(operation, now, isUrgent) {
+    const stream = streamFieldOf(operation.method) ? this.#streams?.current(now) : undefined;
+    const isStreamable = stream?.accepts(operation, now);
+    if (stream && isStreamable && !stream.isFull) stream.add(operation, now);
+    else if (isUrgent || (!isStreamable && this.#freeUnaryCalls > 0)) this.#callUnary(operation, now);
+    else return false;
+    return true;
+  }
+
+  /** @param {Operation} operation @param {number} now */
+  async #callUnary(operation, now) {
+    const { method, request, scope } = operation;
+    operation.stopWaiting();
+    this.#freeUnaryCalls--;
+    try {
+      operation.succeed(await this.#connection.call(method, request, scope, now + operation.timeoutMs(now)));
+    } catch (failure) {
+      operation.fail(/** @type {Failure} */ (failure));
+    }
+    this.#freeUnaryCalls++;
+    this.schedule();
+  }
+
+  #expired() {
+    return new Failure(
+      "DEADLINE_EXCEEDED",
+      `the request timed out in the client's queue for ${this.#connection.address}: make fewer calls at once, or raise timeoutMs`,
+    );
+  }
+}
+
+module.exports = { Dispatcher };
