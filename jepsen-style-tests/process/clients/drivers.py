@@ -8,12 +8,15 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 from harness import conda_forge
 from harness.nodes import PATIENCE, program
 
 HERE = Path(__file__).resolve().parent
 SOURCE = HERE.parents[2]
+DRIVERS = HERE.relative_to(SOURCE)
+LANGUAGES = os.environ.get("KV_LANGUAGES", "cpp,python,asyncio" if "KV_NO_NODEJS" in os.environ else "cpp,python,asyncio,node").split(",")
 LEFTOVERS = shutil.ignore_patterns("node_modules", "build", "dist", "*.egg-info", "__pycache__", ".mypy_cache")
 CURRENT = "python grpcio=1.83 protobuf=7.35 mypy types-protobuf pip setuptools python-build"
 
@@ -36,27 +39,27 @@ def pip_install(what, folder):
     return folder / "bin/python"
 
 
-def install_python(folder):
-    source = shutil.copytree(SOURCE / "client/python", folder / "source", ignore=LEFTOVERS)
+def install_python(folder, tree=SOURCE):
+    source = shutil.copytree(tree / "client/python", folder / "source", ignore=LEFTOVERS)
     python = pip_install(source, folder / "app")
     shutil.rmtree(source)
-    return [python, shutil.copy(HERE / "driver.py", folder / "app")]
+    return [python, shutil.copy(tree / DRIVERS / "driver.py", folder / "app")]
 
 
-def install_asyncio(folder):
-    python, _ = install_python(folder)
-    return [python, shutil.copy(HERE / "driver_asyncio.py", folder / "app")]
+def install_asyncio(folder, tree=SOURCE):
+    python, _ = install_python(folder, tree)
+    return [python, shutil.copy(tree / DRIVERS / "driver_asyncio.py", folder / "app")]
 
 
-def install_node(folder):
-    source = shutil.copytree(SOURCE / "client/node", folder / "source", ignore=LEFTOVERS)
+def install_node(folder, tree=SOURCE):
+    source = shutil.copytree(tree / "client/node", folder / "source", ignore=LEFTOVERS)
     run("npm", "pack", "--pack-destination", folder, cwd=source)
     shutil.rmtree(source)
     run("npm", "install", "--prefix", folder / "app", "--prefer-offline", "--no-audit", "--no-fund", *folder.glob("*.tgz"))
-    return ["node", shutil.copy(HERE / "driver.js", folder / "app")]
+    return ["node", shutil.copy(tree / DRIVERS / "driver.js", folder / "app")]
 
 
-# Each returns the command of its driver.
+# Each returns the command of its driver. The packages can also come from the source tree of a release.
 INSTALLERS = {"cpp": lambda folder: [program("kv_e2e_client_driver")], "python": install_python, "asyncio": install_asyncio, "node": install_node}
 
 
@@ -92,6 +95,15 @@ class Driver:
         except Failed as failed:
             return failed.error
         return None
+
+    def errors_of(self, op: str, each: list[dict[str, Any]], **common: Any) -> list[dict[str, Any] | None]:
+        """Makes concurrent calls, one for the fields of each item. Returns the error of each call, or None."""
+        requests = [{"op": op, "timeout_ms": 30_000} | common | fields for fields in each]
+        return [answer.get("error") for answer in self.concurrently(requests=requests)["answers"]]
+
+    def all_succeed(self, op: str, each: list[dict[str, Any]], **common: Any) -> None:
+        errors = [error for error in self.errors_of(op, each, **common) if error]
+        assert not errors, f"{self.name}: {len(errors)} of {len(each)} calls of {op} failed, the first with {errors[0]}"
 
     def rejects(self, code, op, **fields):
         error = self.error_of(op, **fields)

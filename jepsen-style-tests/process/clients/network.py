@@ -1,16 +1,18 @@
 """TCP relays on loopback, between a client and a node or between nodes."""
 
+import re
 import sys
 import threading
-from collections import Counter
+from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
 
 from clients.drivers import SOURCE, run
 from harness.nodes import PORTS, Nodes, eventually
 
 sys.path.append(str(SOURCE / "scripts"))
-from cluster_proxy import PeerProxy, Proxy, shut
+from cluster_proxy import Connection, PeerProxy, Proxy, shut
 
 PORTS_MUTEX = threading.Lock()
 background = ThreadPoolExecutor(16).submit
@@ -19,6 +21,40 @@ background = ThreadPoolExecutor(16).submit
 def free_port():
     with PORTS_MUTEX:
         return int(next(PORTS))
+
+
+def streamed_operations(nodes: Nodes, node: str) -> int:
+    """How many operations have reached the node on shared streams."""
+    with closing(HTTPConnection(nodes.address(node, "metrics"))) as connection:
+        connection.request("GET", "/metrics")
+        [count] = re.findall(rb"^dunlin_shared_stream_operations_total\S* (\d+)", connection.getresponse().read(), re.M)
+    return int(count)
+
+
+class Calls:
+    """Follows the HTTP/2 frames of a connection without TLS. Only on a shared stream does a request follow a message of the node."""
+
+    PREFACE_BYTES = 24
+    HEADER_BYTES = 9
+    DATA = 0
+
+    def __init__(self) -> None:
+        self.unparsed = {False: b"", True: b""}  # by is_answer
+        self.next_frame = {False: self.PREFACE_BYTES, True: 0}  # its offset in `unparsed`
+        self.answered: set[bytes] = set()  # the ids of calls
+
+    def streamed_requests(self, data: bytes, is_answer: bool) -> bytes:
+        """Takes the next bytes of either direction. Returns what the client has thereby sent on shared streams."""
+        data, start, streamed = self.unparsed[is_answer] + data, self.next_frame[is_answer], b""
+        while (end := start + self.HEADER_BYTES + int.from_bytes(data[start : start + 3], "big")) <= len(data):
+            kind, call = data[start + 3], data[start + 5 : start + self.HEADER_BYTES]
+            if kind == self.DATA and is_answer:
+                self.answered.add(call)
+            elif kind == self.DATA and call in self.answered:
+                streamed += data[start + self.HEADER_BYTES : end]
+            start = end
+        self.unparsed[is_answer], self.next_frame[is_answer] = data[start:], max(start - len(data), 0)
+        return streamed
 
 
 class Relay(Proxy):
@@ -56,6 +92,19 @@ class Relay(Proxy):
             if self.loses_answer:
                 self.muted.add(connection)
         return True
+
+
+class GrpcRelay(Relay):
+    """Also records what clients send on shared streams. It needs gRPC without TLS."""
+
+    def __init__(self, target: int) -> None:
+        self.calls: dict[Connection, Calls] = defaultdict(Calls)
+        self.streamed = bytearray()
+        super().__init__(target)
+
+    def forwards(self, connection: Connection, data: bytes, is_answer: bool) -> bool:
+        self.streamed.extend(self.calls[connection].streamed_requests(data, is_answer))
+        return super().forwards(connection, data, is_answer)
 
 
 class Cluster(Nodes):

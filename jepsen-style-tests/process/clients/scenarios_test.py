@@ -1,20 +1,22 @@
 """What every client must do. Each fault is injected once, and all languages meet it at the same time. See README.md."""
 
 import json
-import os
+import re
 import signal
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-from clients.drivers import INSTALLERS, SOURCE, Driver, Failed, base_python, run
-from clients.network import Cluster, Relay, background, free_port, secure_cluster
+from clients.drivers import INSTALLERS, LANGUAGES, SOURCE, Driver, Failed, base_python, run
+from clients.network import Cluster, GrpcRelay, background, free_port, secure_cluster, streamed_operations
 from harness.nodes import eventually
 
-LANGUAGES = os.environ.get("KV_LANGUAGES", "cpp,python,asyncio" if "KV_NO_NODEJS" in os.environ else "cpp,python,asyncio,node").split(",")
 COMMANDS = {}
+CONCURRENT = 32  # calls of one client
 SHORT = {"timeout_ms": 2000}  # for calls that cannot succeed; the packages retry for that long
+# The blocking Python client sends a lone call as a unary one.
+STREAMS_LONE_CALLS = ("cpp", "asyncio", "node")
 
 
 def setUpModule():
@@ -43,10 +45,18 @@ class Scenario(unittest.TestCase):
         return client
 
     def connect(self, client, *nodes, **options):
-        client.connect(endpoints=[node.address if isinstance(node, Relay) else self.cluster.address(node) for node in nodes], **options)
+        client.connect(endpoints=[node.address if isinstance(node, GrpcRelay) else self.cluster.address(node) for node in nodes], **options)
+        if "user" not in options:  # they would count towards the user's limits
+            for _ in range(4):  # a client's first calls are unary, and open its shared stream
+                client.error_of("get", key="warm-up", level="one")
+
+    def await_stream(self, client: Driver, relay: GrpcRelay) -> None:
+        """Reads until the relay has seen the client use a shared stream."""
+        relay.streamed.clear()
+        eventually(lambda: client.errors_of("get", [{"key": "warm-up"}] * 16) and b"warm-up" in relay.streamed, "a shared stream")
 
     def relay(self, node):
-        relay = Relay(self.cluster.ports[node]["client"])
+        relay = GrpcRelay(self.cluster.ports[node]["client"])
         self.addCleanup(relay.close)
         return relay
 
@@ -74,6 +84,11 @@ def in_each_language(test):
 
 def carts(client, **where):
     return [json.loads(value) for value in client.get(**where)["values"]]
+
+
+def own_keys(name: str, client: Driver, count: int = CONCURRENT) -> list[dict[str, str]]:
+    """The fields of concurrent calls, each with its own key."""
+    return [{"key": f"{name}:{client.name}:{number:04}"} for number in range(count)]
 
 
 class Data(Scenario):
@@ -214,6 +229,127 @@ class Data(Scenario):
             self.assertTrue(sorted(client.set_members(bucket="set", key="wide")["members"]) == elements)
 
 
+class SharedStream(Scenario):
+    """Concurrent calls. A relay or the node's metrics show that they have used the stream."""
+
+    def through_relay(self, client: Driver, *others: str | GrpcRelay) -> GrpcRelay:
+        relay = self.relay("n1")
+        self.connect(client, relay, *others)
+        self.await_stream(client, relay)
+        return relay
+
+    def test_it_is_used_unless_the_client_is_unary_only(self) -> None:
+        def uses_stream(client: Driver) -> bool:
+            before = sum(streamed_operations(self.cluster, node) for node in self.cluster.ids)
+            client.all_succeed("put", own_keys("used", client), value="v")
+            return sum(streamed_operations(self.cluster, node) for node in self.cluster.ids) > before
+
+        for client in self.clients:
+            for discover in (False, True):
+                self.connect(client, *self.cluster.ids, discover=discover)
+                eventually(lambda: uses_stream(client), f"{client.name} to use the stream")
+                self.connect(client, *self.cluster.ids, discover=discover, unary_only=True)
+                self.assertFalse(uses_stream(client) or uses_stream(client), client.name)
+
+    @in_each_language
+    def test_each_call_has_its_own_outcome(self, client: Driver) -> None:
+        relay, key, large = self.through_relay(client), f"own:{client.name}", "L" * 70_000
+        client.put(key=key, value=large)
+        puts = [{"key": f"{key}:small"}, {"key": key, "condition": "if_absent"}, {"key": key, "bucket": "missing"}, {"key": key, "value": large}]
+
+        def is_streamed() -> bool:
+            errors = client.errors_of("put", puts * 8, value="v")
+            self.assertEqual([error and error["code"] for error in errors], [None, "ALREADY_EXISTS", "NOT_FOUND", None] * 8)
+            return b"missing" in relay.streamed
+
+        eventually(is_streamed, "a rejection on the stream")
+        self.assertFalse(b"L" * 100 in relay.streamed)
+        answers = client.concurrently(requests=[{"op": "get", "key": each, "timeout_ms": 30_000} for each in (key, f"{key}:small") * 8])["answers"]
+        self.assertTrue([answer["ok"]["values"] for answer in answers] == [[large], ["v"]] * 8)
+
+    @in_each_language
+    def test_a_burst_succeeds(self, client: Driver) -> None:
+        relay = self.relay("n1")
+        client.connect(endpoints=[relay.address])
+        client.all_succeed("put", own_keys("burst", client, 5000), value="v" * 200, timeout_ms=60_000)  # more than one stream may carry
+        self.assertTrue(b"burst" in relay.streamed)
+        self.assertEqual(len(client.scan(prefix=f"burst:{client.name}")["entries"]), 5000)
+
+    @in_each_language
+    def test_many_keys_in_one_call(self, client: Driver) -> None:
+        if client.name == "cpp":  # it has Client::batch instead
+            return
+        entries = [[f"many:{client.name}:{number}", "v" * (100_000 if number % 100 == 1 else number)] for number in range(300)]
+        for _ in range(2):  # without the id, the second call would add siblings
+            client.put_many(bucket="siblings", entries=entries, request_id="load-1")
+        read = client.get_many(bucket="siblings", keys=["absent", *(key for key, _ in entries)])["values"]
+        self.assertTrue(read == [[], *([value] for _, value in entries)])
+        client.rejects("NOT_FOUND", "put_many", bucket="missing", entries=entries)
+
+    def await_counts(self, name: str, count: int) -> None:
+        def counts() -> list[list[str]]:
+            return [entry["values"] for entry in self.clients[0].scan(bucket="counter", prefix=f"{name}:", level="all")["entries"]]
+
+        self.cluster.settle()
+        eventually(lambda: counts() == [[str(count)]] * CONCURRENT * len(self.clients), f"each counter to be {count}")
+
+    def test_writes_on_a_broken_connection_count_once(self) -> None:
+        @self.each
+        def _(client: Driver) -> None:
+            relay = self.through_relay(client, "n2")
+            relay.lose_answer_to("broken:")
+            adding = background(client.all_succeed, "add", own_keys("broken", client), bucket="counter", amount="1")
+            last = eventually(lambda: re.findall(rb"broken:\w+:\d{4}", bytes(relay.streamed)), "writes on the stream")[-1]
+            eventually(lambda: self.stored("counter", last.decode()) == "1", "the node to store them")
+            relay.close()
+            adding.result()
+
+        self.await_counts("broken", 1)
+
+    def test_writes_to_a_paused_node_move_on_and_count_once(self) -> None:
+        relays = self.each(lambda client: self.through_relay(client, "n2", "n3"))
+        with self.cluster.paused("n1"):
+            self.each(lambda client: client.all_succeed("add", own_keys("paused", client), bucket="counter", amount="1", timeout_ms=14_000))
+        self.each(lambda client: self.assertTrue(b"paused:" in relays[client].streamed))
+        self.await_counts("paused", 1)
+
+    def test_a_paused_node_does_not_execute_abandoned_writes(self) -> None:
+        relays = self.each(self.through_relay)
+        writer = self.start(LANGUAGES[0])
+        self.connect(writer, "n2")
+        with self.cluster.paused("n1"):
+
+            @self.each
+            def _(client: Driver) -> None:
+                puts = own_keys("abandoned", client)
+                errors = client.errors_of("put", puts, value="old", **SHORT)
+                streamed = [error for put, error in zip(puts, errors) if put["key"].encode() in relays[client].streamed]
+                self.assertTrue(streamed and all(error and error["unknown"] for error in streamed), streamed)
+
+            for client in self.clients:
+                writer.all_succeed("put", own_keys("abandoned", client), value="new")
+        self.each(lambda client: self.await_stream(client, relays[client]))
+        entries = writer.scan(prefix="abandoned:", level="all")["entries"]
+        self.assertEqual([entry for entry in entries if entry["values"] != ["new"]], [])
+
+    def test_no_write_fails_while_its_node_shuts_down(self) -> None:
+        relays = self.each(lambda client: self.through_relay(client, "n2"))
+
+        def add() -> None:
+            self.each(lambda client: client.all_succeed("add", own_keys("drained", client), bucket="counter", amount="1"))
+
+        rounds, stopping = 0, None
+        while not (stopping and stopping.done()):
+            add()
+            rounds += 1
+            if not stopping and all(b"drained:" in relay.streamed for relay in relays.values()):
+                stopping = background(self.cluster.stop, "n1")
+            self.assertTrue(stopping or rounds < 100, "the writes do not use the stream")
+        stopping.result()
+        self.cluster.start("n1")
+        self.await_counts("drained", rounds)
+
+
 class Faults(Scenario):
     def count_through(self, fault):
         def add(client):
@@ -242,20 +378,26 @@ class Faults(Scenario):
         client.connect(endpoints=[f"127.0.0.1:{free_port()}"])
         client.rejects("UNAVAILABLE", "put", key="k", value="v", timeout_ms=1000)
 
-    def lose_answer(self, client, fallback, op, marker, **fields):
+    def lose_answer(self, client, fallback, op, marker, unary_only=False, **fields):
         """The write with the marker is stored at n1, which the client then cannot reach any more. Returns its error."""
         relay, spare = self.relay("n1"), self.relay(fallback)
         spare.admit_only(lambda _: relay.marked)
-        self.connect(client, relay, spare)
+        self.connect(client, relay, spare, unary_only=unary_only)
+        is_streamed = client.name in STREAMS_LONE_CALLS and not unary_only
+        if is_streamed:
+            self.await_stream(client, relay)
         relay.lose_answer_to(marker)
         error = background(client.error_of, op, **fields)
         eventually(lambda: relay.marked and self.stored(fields["bucket"], fields["key"]), "the write")
         relay.close()
+        self.assertEqual(marker.encode() in relay.streamed, is_streamed)
         return error.result()
 
     def test_a_lost_answer_counts_once(self):
         @self.each
         def _(client):
+            key = f"lost-unary:{client.name}"
+            self.assertIsNone(self.lose_answer(client, "n2", "add", key, unary_only=True, bucket="counter", key=key, amount="1"))
             key = f"lost:{client.name}"
             self.assertIsNone(self.lose_answer(client, "n2", "add", key, bucket="counter", key=key, amount="1"))
             self.assertIsNone(self.lose_answer(client, "n2", "modify", "apples", bucket="siblings", key=key, item="apples", count=1))
@@ -264,7 +406,8 @@ class Faults(Scenario):
             client.unlock(id="l")
             self.assertEqual(self.stored("strict", key), "")
 
-        self.each(lambda client: self.await_count(f"lost:{client.name}", 1))
+        for name in ("lost", "lost-unary"):
+            self.each(lambda client: self.await_count(f"{name}:{client.name}", 1))
 
     def test_an_unknown_outcome_stays_unknown(self):
         def addition(client):
@@ -638,6 +781,22 @@ class Logins(Scenario):
         for _ in range(3):
             client.put(key="shop:counted", value="v")
         self.assertIn(relay.marked, range(3, 10))  # backoff alone would send about 20
+        self.assertEqual(b"shop:counted" in relay.streamed, client.name in STREAMS_LONE_CALLS)
+
+    def test_a_revoked_right_applies_to_an_open_stream(self) -> None:
+        as_root = ["--tls-ca", self.folder / "ca.crt", "--tls-certificate", self.folder / "root.crt", "--tls-key", self.folder / "root.key"]
+        self.cluster.kv("user", "add", "guest", "--write", "default", "--new-password-file", self.folder / "password", *as_root)
+        relays = self.each(lambda client: self.counting_relay(client, user="guest", password=self.PASSWORD))
+        self.each(lambda client: self.await_stream(client, relays[client]))
+        self.each(lambda client: client.all_succeed("put", own_keys("granted", client), value="v"))
+        self.cluster.kv("user", "set", "guest", "--write", "default/shop:", *as_root)
+
+        def is_rejected_on_stream(client: Driver) -> bool:
+            errors = client.errors_of("put", [{"key": "revoked"}, {"key": "shop:kept"}] * 16, value="v")
+            self.assertEqual([error and error["code"] for error in errors], ["PERMISSION_DENIED", None] * 16)
+            return b"revoked" in relays[client].streamed
+
+        self.each(lambda client: eventually(lambda: is_rejected_on_stream(client), "a rejection on the stream"))
 
 
 if __name__ == "__main__":
