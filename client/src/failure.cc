@@ -116,7 +116,7 @@ Verdict judge_reply(const Reply& reply, RequestKind kind, const std::string& add
   Verdict verdict = judge(reply.status, reply.is_unsent ? RequestKind::kRead : kind, address);
   if (reply.is_unsent)
     verdict.failure.message =
-        absl::StrCat(address, " did not receive the request: ", reply.status.error_message());
+        absl::StrCat(address, " did not accept the request: ", reply.status.error_message());
   verdict.is_shared_failure = reply.is_shared_failure;
   return verdict;
 }
