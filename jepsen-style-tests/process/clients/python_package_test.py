@@ -400,6 +400,9 @@ class Package(unittest.TestCase):
             async def main():
                 bucket, names = async_client.bucket(), [b"burst:%04d" % number for number in range(5000)]
                 await asyncio.gather(*(bucket.put(name, "v") for name in names))
+                for size in range(65_420, 65_540, 3):  # around the stream's limit for a request and an answer
+                    await bucket.put("edge", bytes(size))
+                    assert (await bucket.get("edge")).value == bytes(size)
                 scan = bucket.scan(prefix="burst:")
                 assert [entry.key for entry in await cancel_next(scan) + [entry async for entry in scan]] == names
                 async with bucket.watch("after the burst") as watch:

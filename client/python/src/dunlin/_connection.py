@@ -19,7 +19,7 @@ from ._sync import Semaphore
 M = TypeVar("M", bound=Message)
 Timeout = Callable[[], float]  # returns the seconds for a call that starts now
 
-LARGE_BYTES = 64 << 10
+LARGE_BYTES = (64 << 10) - 32  # the stream's limit, less room for an operation's tag and timeout
 _STREAM_KINDS = {"KeyValue/Get": "get", "KeyValue/Put": "put", "KeyValue/Delete": "delete", "KeyValue/Update": "update"}
 _BULK_METHODS = ("KeyValue/Batch", "KeyValue/Leaves")
 

@@ -53,9 +53,11 @@ class Multiplexer:
         """Returns None, and sends nothing, if no stream can take the operation."""
         now = time.monotonic()
         operation = Operation(kind, request, now + timeout, self._runtime.waiter())
-        if not (stream := self.renew(now)) or not stream.submit(operation, now):
+        if not (stream := self.renew(now)):
             return None
         try:
+            if not stream.submit(operation, now):
+                return None
             while operation.result is None and now < operation.deadline:
                 stream.reset_if_silent(now)
                 await operation.waiter.wait(min(operation.deadline - now, SILENCE))
