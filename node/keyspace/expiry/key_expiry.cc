@@ -22,6 +22,7 @@ constexpr std::size_t kMaxWaitingDeletions = 4096;
 constexpr std::size_t kLeavesToFindSurvivor = 64;
 
 // True if the record is in leaf `T`, has no future deadline, and overrides no stored string.
+// That includes PERSIST, whose deadline is 0.
 bool may_be_garbage(const TtlRecord& record, const StoredTtls& ttls, WallMs now) {
   const auto is_overridden_by_it = [&](const TtlRecord& other) {
     return is_overridden(other, {&record, 1});
@@ -144,7 +145,7 @@ absl::Status KeyExpiry::delete_if_expired(Transaction& tx, HlcClock& hlc, const 
                                                 *strings, life.horizon, budget);
     if (!status.ok()) return status;
   }
-  if (life.has_ended() && events_ != nullptr) ++events_->expired_keys;
+  if (life.has_ended() && !deletion.has_survivors && events_ != nullptr) ++events_->expired_keys;
   if (!has_idle_records) return absl::OkStatus();
   spend_budget(budget, kLeafCost);
   return delete_records(tx, hlc, pass, leaf, deletion);

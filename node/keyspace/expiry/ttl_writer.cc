@@ -22,6 +22,15 @@ Hlc start_of_millisecond(Hlc hlc) { return hlc_from_wall(WallMs{hlc.wall_ms()});
 
 bool is_in_ttl_leaf(const TtlRecord& record) { return record.leaf == layout::kTtlField; }
 
+// Returns the latest deadline that a concurrent writer may rely on, or 0. Once every replica has a
+// record, nobody relies on the deadline that it has replaced.
+std::int64_t longest_known_deadline(KeyView& view) {
+  auto records = view.ttls().records;
+  for (TtlRecord& record : records)
+    if (view.keyspace().replica().is_stable(record.dot)) record.former_ms = 0;
+  return std::max(lifetime_at(records, view.cutoff_ms()).longest_ms, view.expires_ms());
+}
+
 }  // namespace
 
 TtlWriter::TtlWriter(KeyView& view, const WriteTarget& target)
@@ -162,7 +171,9 @@ TtlRecord::Origins TtlWriter::origins_to_override() const {
 }
 
 absl::Status TtlWriter::replace_records(TtlRecord record) {
-  if (!is_alone_ && life_.longest_ms > record.deadline_ms) record.former_ms = life_.longest_ms;
+  if (!is_alone_ && life_.longest_ms > record.deadline_ms)
+    record.former_ms = longest_known_deadline(view_);
+  if (record.former_ms <= record.deadline_ms) record.former_ms = 0;
   record.overrides = origins_to_override();
   bool is_needed = record.former_ms != 0 || record.deadline_ms != 0 ||
                    (record.kind == TtlKind::kSet && (!is_alone_ || !record.overrides.empty()));

@@ -256,6 +256,13 @@ TEST(MergedTtls, WhatHasExpiredIsDeletedThoughTheNewKeyIsRenewedAllTheTime) {
   EXPECT_EQ(regions.eu.stored_objects(), 2U);
 }
 
+TEST(MergedTtls, AWriteBesideADeleteDoesNotGetATtlThatAllKnewToBeShortened) {
+  TtlRegions regions;
+  regions.play(regions.eu, "INCR k; EXPIRE k 86400; EXPIRE k 60");
+  regions.collect_garbage();
+  expect_outcome(regions, {"", "DEL k", "INCR k", "GET k", "1", "1060"});
+}
+
 TEST(MergedTtls, ASlowClockDoesNotReviveWhatAWriterFoundExpired) {
   TtlRegions regions;
   regions.play(regions.eu, "SADD k a; PEXPIRE k 100");
