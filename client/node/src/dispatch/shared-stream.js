@@ -21,6 +21,8 @@ const LIFETIME_BYTES = 960 << 10;
 const RENEW_AFTER_MS = 30_000;
 const LIFETIME_MS = 50_000;
 const SILENCE_MS = 1000;
+// A shorter timeout may be below the round-trip time, so its expiry says nothing about the connection.
+const CONCLUSIVE_TIMEOUT_MS = 200;
 
 class SharedStream {
   #call;
@@ -174,8 +176,10 @@ class SharedStream {
   #abandon(tag, operation, sentAt) {
     if (this.#cancellations.push(tag) === 1) queueMicrotask(() => this.flush());
     operation.fail(Failure.timedOut(this.#address));
-    this.#resetIfSilent(tag, sentAt + operation.timeoutMs(sentAt));
-    if (!operation.scope.isEnded && this.#heardAt < sentAt) this.#events.onNodeLost();
+    const timeoutMs = operation.timeoutMs(sentAt);
+    this.#resetIfSilent(tag, sentAt + timeoutMs);
+    const hasWaited = !operation.scope.isEnded && timeoutMs >= CONCLUSIVE_TIMEOUT_MS;
+    if (hasWaited && this.#heardAt < sentAt) this.#events.onNodeLost();
   }
 
   /**

@@ -40,7 +40,7 @@ class Streams {
   }
 
   flush() {
-    this.#current?.flush();
+    for (const stream of this.#all) stream.flush();
   }
 
   cancel() {
