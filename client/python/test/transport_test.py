@@ -110,6 +110,23 @@ class Stream(TwoNodes):
         await eventually(lambda: stream.has_ended)
         self.assertEqual((await patient).coordinator, "unary")
 
+    async def test_a_silent_stream_is_reset_after_all_callers_have_left(self) -> None:
+        stream = await self.open()
+        with patch("dunlin._retry._FIRST_ATTEMPT_TIME", 2):
+            [put] = await self.hold(stream, 1)
+        put.cancel()
+        await eventually(lambda: stream.has_ended)
+
+    async def test_a_timeout_keeps_a_connection_that_answers_others(self) -> None:
+        self.enterContext(patch("dunlin._shared_stream.SILENCE", PATIENCE))
+        self.keys = (await self.enterAsyncContext(dunlin.AsyncClient(self.node.address, timeout=300))).bucket()
+        stream = await self.open()
+        with patch("dunlin._retry._FIRST_ATTEMPT_TIME", 2):
+            [put] = await self.hold(stream, 1)
+        await self.keys.get("k")
+        await put
+        self.assertIs(await self.open(), stream)
+
     async def test_after_a_break_only_sent_writes_may_have_been_applied(self) -> None:
         self.node.window = 2
         stream = await self.open()

@@ -51,7 +51,7 @@ class Multiplexer:
 
     async def run(self, kind: str, request: bytes, timeout: float) -> _wire.MultiplexResponse.Result | Failure | None:
         """Returns None, and sends nothing, if no stream can take the operation."""
-        now = time.monotonic()
+        began = now = time.monotonic()
         operation = Operation(kind, request, now + timeout, self._runtime.waiter())
         if not (stream := self.renew(now)):
             return None
@@ -67,14 +67,12 @@ class Multiplexer:
                 stream.abandon(operation)
         if operation.result is not None:
             return operation.result
-        return Failure(NotApplied(Code.DEADLINE_EXCEEDED, f"{self._endpoint} did not answer in time"), may_be_applied=operation.tag > 0)
+        error = NotApplied(Code.DEADLINE_EXCEEDED, f"{self._endpoint} did not answer in time")
+        return Failure(error, may_be_applied=operation.tag > 0, is_connection_alive=stream.has_heard_since(began))
 
     def _open_successor(self, now: float) -> None:
         if self._successor:
             self._successor.cancel()
-        for stream in self._streams:
-            if stream is not self._current:
-                stream.reset_if_silent(now)
         self._next_opening = now + _REOPEN_AFTER
         self._successor = SharedStream(self._channel, self._endpoint, self._metadata)
         self._streams[:] = [*(stream for stream in self._streams if not stream.has_ended), self._successor]

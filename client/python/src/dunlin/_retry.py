@@ -123,7 +123,7 @@ class Attempts(Generic[T]):
                 self._endpoint = self._first = self._nodes.preferred
             with self._nodes.use(self._endpoint) as connection:
                 result = await self._send(connection, self._time)
-            if isinstance(result, Failure) and not result.is_answer:
+            if isinstance(result, Failure) and not (result.is_answer or result.is_connection_alive):
                 self._nodes.drop(self._endpoint, connection)
             return result
         finally:

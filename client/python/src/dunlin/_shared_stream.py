@@ -18,6 +18,7 @@ from ._failure import Failure
 from ._runtime import Waiter, wake
 
 SILENCE = 1.0  # seconds for which a result may be overdue
+_WATCH_PERIOD = 0.25
 _PER_MESSAGE = 128
 _RENEW_BYTES = 512 << 10
 _RENEW_AGE = 30.0
@@ -51,6 +52,7 @@ class SharedStream:
         self._queued: OrderedDict[Operation, None] = OrderedDict()
         self._sent: dict[int, Operation] = {}  # by tag; abandoned operations also fill the window until they have a result
         self._cancellations: list[int] = []
+        self._is_watched = False
         self._last_tag = 0
         self._bytes = 0
         self._opened = self._last_heard = time.monotonic()
@@ -86,6 +88,12 @@ class SharedStream:
             if operation.tag in self._sent and operation.kind != "get":
                 self._cancellations.append(operation.tag)
             self._has_work.notify()
+            if self._sent and not self._is_watched:
+                self._is_watched = True
+                threading.Thread(target=self._watch, name="dunlin-silence", daemon=True).start()
+
+    def has_heard_since(self, moment: float) -> bool:
+        return self._last_heard > moment
 
     def reset_if_silent(self, now: float) -> None:
         if now - self._last_heard < SILENCE:
@@ -105,6 +113,16 @@ class SharedStream:
         """Cancels the call and all its operations. It does not take the mutex, so finalizers may call it."""
         if call := self._call():
             call.cancel()
+
+    def _watch(self) -> None:
+        """Checks for silence in place of callers that have left. Otherwise a stalled link could deliver their writes much later."""
+        while True:
+            time.sleep(_WATCH_PERIOD)
+            self.reset_if_silent(time.monotonic())
+            with self._mutex:
+                if not self._sent:
+                    self._is_watched = False
+                    return
 
     def _messages(self) -> Iterator[bytes]:
         while (message := self._next_message()) is not None:
