@@ -70,6 +70,7 @@ void Draft::advance_archive(const Archive& archive, Actor previous_coordinator) 
                 [&](const Lineage::Request& each) { return each.fence <= lineage_.archived_to; });
   if (all.empty() || all.size() < archive.batch || archive.is_full) return;
   lineage_.archived_to = all.back().fence;
+  // A request is pinned if it was made by a retry, whose first attempt may still arrive.
   for (const Lineage::Request& each : all)
     if (each.is_pinned) lineage_.retried_to = each.fence;
 }
@@ -132,11 +133,11 @@ std::optional<StrictResult> Draft::answer_repeated(const KeyWrite& write, bool m
   if (!may_be_made || (has_room && is_old(lineage_.requests_after))) return std::nullopt;
   StrictResult result = unknown(absl::StrCat(
       "this request id may have been forgotten, so it is unknown whether an earlier attempt was "
-      "applied. This attempt was not. Before disk format 3 (`kv cluster upgrade`), a strict key "
-      "remembers only its last ",
-      kKeptRequests,
-      " request ids, and this key has had more recently. Do not retry: read the key, and send new "
-      "writes as a first attempt (--first-attempt) or without an id"));
+      "applied. This attempt was not applied. Before disk format 3, a strict key remembers only "
+      "its last ",
+      kKeptRequests, " request ids. This error ends about ", setting_.window_ms / 60'000,
+      " minutes after `kv cluster upgrade`. Do not retry: read the key, and send new writes as a "
+      "first attempt (--first-attempt) or without an id"));
   result.write.code = absl::StatusCode::kFailedPrecondition;
   return result;
 }

@@ -259,15 +259,18 @@ std::optional<Hlc> Rounds::follow_up(const Key& key, const Replica& replica, con
   return ballot;
 }
 
-// The round has to do with a time to live, and too few clocks are known.
+// True if the round involves a time to live or the age of a request id, and too few clocks are known.
 bool Rounds::lacks_clocks(const Key& key, Now now) const {
-  const auto may_set_ttl = [](const auto& each) {
+  const auto depends_on_time = [](const auto& each) {
     const StrictOperation& operation = each.second.task.operation;
     return operation.kind == StrictOperation::Kind::kCommand || operation.write.ttl_ms > 0 ||
-           operation.write.expires_ms != 0;
+           operation.write.expires_ms != 0 || operation.write.request.has_value();
   };
-  const bool needs_them = (key.round.newest.has_value() && key.round.newest->expires.ms != 0) ||
-                          std::any_of(key.waiting.begin(), key.waiting.end(), may_set_ttl);
+  const std::optional<Version>& newest = key.round.newest;
+  const bool has_requests =
+      newest.has_value() && newest->lineage && !newest->lineage->requests.empty();
+  const bool needs_them = has_requests || (newest.has_value() && newest->expires.ms != 0) ||
+                          std::any_of(key.waiting.begin(), key.waiting.end(), depends_on_time);
   return needs_them && !majority_time(peer_states_, key.partition, now).has_value();
 }
 

@@ -136,6 +136,18 @@ TEST_F(StrictRequests, AreNotForgottenBecauseOfOneWrongClock) {
   expect_numbers(node(0), 1, 41);
 }
 
+TEST_F(StrictRequests, AreNotForgottenBeforeOtherClocksAreHeard) {
+  start();
+  expect_numbers(node(0), 1, 20);
+  cluster_->crash(node(2), Disk::kKept);
+  cluster_->crash(node(0), Disk::kKept);
+  cluster_->set_wall_offset(node(0), 3'600'000);
+  cluster_->start(node(0));
+  ASSERT_TRUE(
+      cluster_->run_until([&] { return cluster_->status(node(0)).peers[node(1)].up; }, 5000));
+  expect_numbers(node(0), 1, 21);
+}
+
 TEST_F(StrictRequests, AtTheLimitNewOnesAreRejectedAndNoneIsForgotten) {
   options_.core.requests.most = options_.core.requests.archive_batch;
   start();
