@@ -1,6 +1,8 @@
 // A rate limiter with fixed windows: each request runs INCR and PEXPIRE NX, and an operator sometimes
-// deletes the counter. A request must count until the end of the window that it was told, and never
-// longer than one window.
+// deletes the counter. A request must count until the end of the window that it was told. It may also
+// count in a window that another region has opened meanwhile, but never longer.
+#include <algorithm>
+
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "jepsen-style-tests/simulation/purposes/application.h"
@@ -30,6 +32,18 @@ Visit use_window(const ApplicationKey& key, const Turn& turn) {
                       {"PTTL", key.name}}};
 }
 
+bool may_still_count(const MergeTable& order, const ApplicationKey& key, std::span<const Visit> all,
+                     const Visit& request, const MergeTable::Command& now) {
+  if (order.may_last(*request.command, window_ms(key), now)) return true;
+  return std::ranges::any_of(all, [&](const Visit& opener) {
+    const bool may_have_opened =
+        opener.adds() && (!opener.is_answered() || opener.replies.front().is_null());
+    return may_have_opened && order.may_last(*request.command, window_ms(key), *opener.command) &&
+           order.may_see(now, *opener.command) &&
+           order.may_last(*opener.command, window_ms(key), now);
+  });
+}
+
 std::string judge_window(const MergeTable& order, const ApplicationKey& key,
                          std::span<const Visit> all, const Visit& read) {
   const MergeTable::Command& now = *read.command;
@@ -40,7 +54,7 @@ std::string judge_window(const MergeTable& order, const ApplicationKey& key,
   std::int64_t most = 0;
   for (const Visit& request : all) {
     if (!request.adds() || !order.may_see(now, *request.command)) continue;
-    if (order.may_last(*request.command, window_ms(key), now)) ++most;
+    if (may_still_count(order, key, all, request, now)) ++most;
     if (read.must_see(request) &&
         order.must_last(*request.command, request.replies.back().number, now) &&
         !may_be_deleted(order, all, request, read))

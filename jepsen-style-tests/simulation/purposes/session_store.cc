@@ -115,6 +115,13 @@ class SessionJudge {
   }
   bool must_cover(const Visit& renewal, const Visit& item) {
     if (had(renewal, item)) return true;
+    // A logout ends the session, and so does the next login. Only the item's own TTL is certain then.
+    const auto ends_session = [&](const Visit& other) {
+      const bool may_be_login = other.adds() && found_.at(&other).empty();
+      return (may_be_login || other.does == Visit::Does::kDelete) && may_see(other, renewal) &&
+             may_see(read_, other);
+    };
+    if (std::ranges::any_of(all_, ends_session)) return false;
     const Visits& logins = logins_of(&item);
     const Visit* login = *logins.begin();
     return logins.size() == 1 && login != nullptr && had(item, *login) && had(renewal, *login) &&
