@@ -17,6 +17,9 @@ using TtlKind = TtlRecord::Kind;
 // a concurrent APPEND may carry their TTL.
 constexpr std::size_t kMaxAbsentOverrides = 4;
 
+// Renewals are frequent, so they read less of a key than its first TTL does.
+constexpr std::size_t kMaxVersionsPerRenewal = 128;
+
 // Rounds down to a millisecond, so that a horizon does not fall between the writes of one command.
 Hlc start_of_millisecond(Hlc hlc) { return hlc_from_wall(WallMs{hlc.wall_ms()}); }
 
@@ -103,17 +106,19 @@ void TtlWriter::plan_deadline(std::int64_t ms) {
   // Versions from a faster clock may be later than a close deadline.
   const bool is_close = ms != 0 && ms < view_.now().ms + 2 * max_clock_skew_ms(target_.hlc);
   const bool is_shortened = life_.deadline.ms == 0 || ms < life_.deadline.ms;
-  if (!life_.since.has_value() || (is_close && is_shortened))
+  // Older versions may have arrived since the running TTL was set, and the new one must cover them.
+  if (since > life_.horizon || (is_close && is_shortened))
     since = std::min(since, survey_versions());
   planned_ = TtlRecord{.deadline_ms = ms, .since = since};
 }
 
 Hlc TtlWriter::survey_versions() {
   Hlc oldest = hlc_from_wall(view_.now());
+  std::size_t left = life_.since.has_value() ? kMaxVersionsPerRenewal : SIZE_MAX;
   const bool is_complete = view_.visit_timestamps([&](Hlc hlc) {
     oldest = std::min(oldest, hlc);
     newest_ = std::max(newest_, hlc);
-    return true;
+    return left-- > 0;
   });
   // A large key may have older versions, and in doubt a TTL keeps data.
   return is_complete ? std::max(life_.horizon, start_of_millisecond(oldest)) : life_.horizon;

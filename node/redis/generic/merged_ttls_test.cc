@@ -263,6 +263,13 @@ TEST(MergedTtls, AWriteBesideADeleteDoesNotGetATtlThatAllKnewToBeShortened) {
   expect_outcome(regions, {"", "DEL k", "INCR k", "GET k", "1", "1060"});
 }
 
+TEST(MergedTtls, ARenewalCoversAnOlderWriteThatArrivedAfterTheFirstTtl) {
+  TtlRegions regions;
+  regions.play(regions.us, "SADD k a");
+  regions.play(regions.eu, "SADD k b; EXPIRE k 60");
+  expect_outcome(regions, {"", "EXPIRE k 600", "PEXPIRE k 200", "SMEMBERS k", "[a b]", "1600"});
+}
+
 TEST(MergedTtls, ASlowClockDoesNotReviveWhatAWriterFoundExpired) {
   TtlRegions regions;
   regions.play(regions.eu, "SADD k a; PEXPIRE k 100");
