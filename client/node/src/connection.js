@@ -15,6 +15,8 @@ const CHANNEL_OPTIONS = {
   // A value alone may have the default of 4 MiB.
   "grpc.max_receive_message_length": 64 << 20,
   "grpc.enable_retries": 0,
+  // With a buffer, gRPC would report a stream's message as written while it still waits for flow control.
+  "grpc.per_rpc_retry_buffer_size": 0,
   "grpc.enable_http_proxy": 0,
   "grpc.enable_channelz": 0,
   "grpc.service_config_disable_resolution": 1,

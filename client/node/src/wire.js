@@ -70,6 +70,8 @@ class Failure extends Error {
   mayBeApplied = false;
   /** The value is too large for the shared stream. */
   isLeftOut = false;
+  /** Too little of the timeout is left for another attempt. That is not the fault of the node. */
+  isTooLate = false;
   retryAfterMs = 0;
   /** @type {Buffer | undefined} */
   session;
@@ -118,7 +120,7 @@ class Failure extends Error {
 
   /** Another node, or a later attempt, may succeed. */
   get isTransient() {
-    return !this.isAnswer || isTransient(this.code);
+    return this.isAnswer ? isTransient(this.code) : !this.isTooLate;
   }
 }
 

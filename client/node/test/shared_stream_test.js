@@ -1,5 +1,7 @@
 const assert = require("node:assert/strict");
 const { execFile } = require("node:child_process");
+const { once } = require("node:events");
+const net = require("node:net");
 const { test } = require("node:test");
 const { promisify } = require("node:util");
 const { status } = require("@grpc/grpc-js");
@@ -113,6 +115,30 @@ test("a full window holds calls back, but not cancellations, and a call that giv
   node.operations[0].reply(rejection("CANCELLED"));
   await last;
   assert.deepEqual(keysOf([...node.operations, ...node.unary]), ["sent", "last"]);
+});
+
+test("on a stalled link, calls wait in the queue instead of in a buffer", async (t) => {
+  const [host, port] = (await startNode(t, streamingNode().handlers)).split(":");
+  let isStalled = false;
+  let lostBytes = 0;
+  const relay = net.createServer((socket) => {
+    const onward = net.connect(port, host);
+    for (const each of [socket, onward]) t.after(() => each.destroy());
+    onward.on("error", never).pipe(socket).on("error", never);
+    socket.on("data", (data) => {
+      if (isStalled) lostBytes += data.length;
+      else onward.write(data);
+    });
+  });
+  await once(relay.listen(0, host).unref(), "listening");
+  const client = new Client(`${host}:${relay.address().port}`, { timeoutMs: 60_000 });
+  await awaitStream(client.bucket());
+  isStalled = true;
+  const outcomes = Promise.allSettled(times(6, () => client.bucket().put("k", Buffer.alloc(60_000))));
+  await until(() => lostBytes > 30_000);
+  client.close();
+  const names = (await outcomes).map(({ reason }) => reason.name);
+  assert.deepEqual(names, [...times(3, () => "OutcomeUnknown"), ...times(3, () => "NotApplied")]);
 });
 
 test("a write that times out is cancelled, and its silent stream is reset", async (t) => {

@@ -77,13 +77,13 @@ class Dispatcher {
    * @param {Operation} operation @param {Set<Operation>} queue @param {number} since @param {number} latest
    */
   #limitWait(operation, queue, since, latest) {
+    const isLastWait = latest - since <= operation.attemptMs;
     operation.wait(Math.min(operation.attemptMs, latest - since), () => {
-      const now = performance.now();
-      if (!operation.scope.isEnded && now < latest && this.#progressAt > since) {
-        this.#limitWait(operation, queue, now, latest);
+      if (!operation.scope.isEnded && !isLastWait && this.#progressAt > since) {
+        this.#limitWait(operation, queue, performance.now(), latest);
       } else {
         queue.delete(operation);
-        operation.fail(this.#expired());
+        operation.fail(Object.assign(this.#expired(), { isTooLate: isLastWait }));
       }
     });
   }

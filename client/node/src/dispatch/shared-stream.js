@@ -13,6 +13,7 @@ const { Failure, streamFieldOf } = require("../wire");
  */
 
 const OPERATIONS_PER_MESSAGE = 128;
+const BYTES_PER_MESSAGE = 128 << 10;
 // An upper bound for the framing, tag, timeout and cancellation of one operation.
 const OVERHEAD_BYTES = 32;
 const LARGEST_REQUEST_BYTES = (64 << 10) - OVERHEAD_BYTES;
@@ -36,6 +37,8 @@ class SharedStream {
   #window = 0;
   #lastTag = 0;
   #sentBytes = 0;
+  #flushedBytes = 0;
+  #unwrittenMessages = 0;
   /** @type {Map<number, Operation>} by tag; an abandoned operation keeps its place in the window until its result */
   #unanswered = new Map();
   /** @type {object[]} for the next message */
@@ -63,8 +66,9 @@ class SharedStream {
     return this.#state === "ended";
   }
 
+  /** Also while a message is being written: in gRPC's buffer, an operation could expire and still be sent. */
   get isFull() {
-    return this.#unanswered.size >= this.#window;
+    return this.#unwrittenMessages > 0 || this.#unanswered.size >= this.#window;
   }
 
   /** @param {number} now */
@@ -73,7 +77,7 @@ class SharedStream {
   }
 
   /**
-   * Whether the operation may be sent here, as soon as the window has room.
+   * Whether the operation may be sent here, as soon as the stream is not full.
    * @param {Operation} operation @param {number} now
    */
   accepts({ request }, now) {
@@ -92,13 +96,20 @@ class SharedStream {
     this.#sentBytes += operation.request.length + OVERHEAD_BYTES;
     this.#operations.push({ tag, timeout_ms, [`${streamFieldOf(operation.method)}`]: operation.request });
     operation.wait(timeout_ms, () => this.#abandon(tag, operation, now));
-    if (this.#operations.length === OPERATIONS_PER_MESSAGE) this.flush();
+    const isLong = this.#sentBytes - this.#flushedBytes >= BYTES_PER_MESSAGE;
+    if (isLong || this.#operations.length === OPERATIONS_PER_MESSAGE) this.flush();
   }
 
   flush() {
     if (this.#operations.length + this.#cancellations.length === 0) return;
     const message = { operations: this.#operations.splice(0), cancel: this.#cancellations.splice(0) };
-    if (!this.hasEnded && !this.#call.writableEnded) this.#call.write(message);
+    if (this.hasEnded || this.#call.writableEnded) return;
+    this.#flushedBytes = this.#sentBytes;
+    this.#unwrittenMessages++;
+    this.#call.write(message, () => {
+      this.#unwrittenMessages--;
+      this.#events.onChange();
+    });
   }
 
   /** The stream accepts no more operations, and is half-closed when it has all results. */
