@@ -27,7 +27,8 @@
 namespace kv::client {
 
 struct AsyncOptions {
-  std::size_t requests = 4;  // unary requests in flight at once, 1 to 64
+  // How many unary requests may be in flight, and how many threads deliver the streams' results: 1 to 64.
+  std::size_t requests = 4;
   std::size_t max_calls =
       10'000;  // that wait for their answers; more are refused with kResourceExhausted
 };

@@ -196,11 +196,11 @@ Verdict Router::note_failure(const Call& call, const Route& taken, const Reply& 
   Verdict verdict = judge_reply(reply, call.kind, taken.node->address());
   if (options_.repetitions == 0) verdict.is_shared_failure = false;  // No retry is free then.
   const bool is_late = reply.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
-  end(taken, verdict.answered          ? Fleet::End::kAnswered
-             : reply.is_node_alive     ? Fleet::End::kOutrun
-             : is_late                 ? Fleet::End::kLate
-             : reply.is_shared_failure ? Fleet::End::kUnused
-                                       : Fleet::End::kSilent);
+  const bool counts_against_node = !reply.is_node_alive && !reply.is_shared_failure;
+  end(taken, verdict.answered       ? Fleet::End::kAnswered
+             : !counts_against_node ? Fleet::End::kOutrun
+             : is_late              ? Fleet::End::kLate
+                                    : Fleet::End::kSilent);
   if (!verdict.answered && !reply.is_node_alive) taken.node->drop(taken.stubs);
   const bool lacks_peers = verdict.failure.code == absl::StatusCode::kUnavailable ||
                            verdict.failure.code == absl::StatusCode::kDeadlineExceeded;

@@ -73,7 +73,8 @@ void MultiplexCall::flush() {
   while (next != entries_.end() && in_flight_ < window_ &&
          operations.size() < kOperationsPerMessage) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(next->second.deadline - now);
-    if (left.count() <= 0) {
+    // Under overload, sending each operation just before its deadline would make every outcome unknown.
+    if (left.count() <= 0 || 4 * left < now - next->second.submitted) {
       next = time_out(next, now);
       continue;
     }
@@ -218,7 +219,7 @@ MultiplexCall::Entries::iterator MultiplexCall::time_out(Entries::iterator entry
   const bool is_shared = !is_alive && late.submitted < silence_reported_;
   if (!is_alive && !is_shared) silence_reported_ = now;
   complete(*late.exchange,
-           {.status = {grpc::StatusCode::DEADLINE_EXCEEDED, "it timed out in the client's queue"},
+           {.status = {grpc::StatusCode::DEADLINE_EXCEEDED, "it timed out in the client"},
             .is_unsent = entry->first > last_sent_,
             .is_node_alive = is_alive,
             .is_shared_failure = is_shared});
