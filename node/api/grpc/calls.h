@@ -53,7 +53,7 @@ class GrpcUnaryCall final : public GrpcCall<UnaryCall<Response>> {
       : GrpcCall<UnaryCall<Response>>(call.context()), call_(call) {}
 
  private:
-  // As for metadata_limit().
+  // The size of the request's token and session.
   static std::size_t sent_bytes(const Request& request) {
     std::size_t bytes = 0;
     if constexpr (requires { request.token(); }) bytes += request.token().size();

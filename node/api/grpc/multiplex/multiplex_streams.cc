@@ -74,7 +74,10 @@ class MultiplexStreams::Stream final
   const tls::Origin& origin() const { return origin_; }
 
   void add_result(std::unique_ptr<ResultQueue::Result> result);
-  void hold(std::uint32_t tag, std::int64_t ms, PausedWrites::Resume resume);
+  void hold(std::uint32_t tag, Instant deadline, PausedWrites::Resume resume);
+  // Meters a write that ends before admission does.
+  void count_rejected(const OperationRequest& write, Instant arrived,
+                      const v1::Failure& failure) const;
   void drain();
 
  private:
@@ -95,14 +98,14 @@ class MultiplexStreams::Stream final
   std::string_view authorization_;
   tls::Origin origin_;
   v1::MultiplexRequest incoming_;
+  bool is_backlog_ = false;  // That message may have been sent during a process pause.
 
   Mutex mutex_;
   std::uint32_t last_tag_ ABSL_GUARDED_BY(mutex_) = 0;
   // Accepted operations whose results have not been handed to gRPC.
   std::size_t owed_ ABSL_GUARDED_BY(mutex_) = 0;
   ResultQueue results_ ABSL_GUARDED_BY(mutex_);
-  // A backlog has at most one message for each operation, and one for each cancellation.
-  PausedWrites held_ ABSL_GUARDED_BY(mutex_){2 * kStreamWindow};
+  PausedWrites held_ ABSL_GUARDED_BY(mutex_){kStreamWindow, PauseDetector::kWaitMs};
   // Once this is set, no operation is accepted, and the call ends with it when nothing is owed.
   std::optional<grpc::Status> end_ ABSL_GUARDED_BY(mutex_);
   std::optional<std::size_t> writing_bytes_ ABSL_GUARDED_BY(mutex_);  // while a write is pending
@@ -129,10 +132,32 @@ class MultiplexStreams::Operation final : public UnaryCall<Response> {
     return std::max<std::int64_t>(ms * 1000 - elapsed_us(arrived_, monotonic_now()), 0);
   }
 
+  // Calls `start` when the stream knows that the client still wants the write. Otherwise it responds.
+  void hold(std::function<void()> start) {
+    const absl::StatusOr<Instant> deadline = deadline_of(*this);
+    was_held_ = true;
+    if (!deadline.ok()) return start();  // Admission rejects it.
+    stream_->hold(request_->tag(), *deadline,
+                  [this, start = std::move(start)](PausedWrites::Verdict verdict) {
+                    if (verdict == PausedWrites::Verdict::kStart) return start();
+                    const v1::Failure failure = not_applied(
+                        verdict == PausedWrites::Verdict::kCancelled
+                            ? absl::CancelledError("the client had given the request up")
+                            : absl::UnavailableError("the node has just been paused, and could not "
+                                                     "start the write in time; try again"));
+                    stream_->count_rejected(*request_, arrived_, failure);
+                    send_result({}, failure);
+                  });
+  }
+
  private:
   void respond(Response&& response, const v1::Failure& failure) override {
-    const std::unique_ptr<Operation> me(this);
     if (was_admitted(failure)) stream_->connection().note_admitted();
+    send_result(std::move(response), failure);
+  }
+
+  void send_result(Response&& response, const v1::Failure& failure) {
+    const std::unique_ptr<Operation> me(this);
     auto result = std::make_unique<ResultQueue::Result>();
     result->set_tag(request_->tag());
     if (failure.code() != 0)
@@ -144,15 +169,16 @@ class MultiplexStreams::Operation final : public UnaryCall<Response> {
     stream_->add_result(std::move(result));
   }
 
-  void wait(std::int64_t ms, std::function<void(bool)> then) override {
-    stream_->hold(request_->tag(), ms, [this, then = std::move(then)](bool is_cancelled) {
-      then(is_cancelled || time_left_us() == 0);
-    });
+  // Only writes wait, and PausedWrites knows for how long.
+  void wait(std::int64_t /*ms*/, std::function<void(bool)> then) override {
+    if (was_held_) return then(false);
+    hold([then = std::move(then)] { then(false); });
   }
 
   const std::shared_ptr<Stream> stream_;
   const std::unique_ptr<OperationRequest> request_;
   const Instant arrived_;
+  bool was_held_ = false;
 };
 
 // ---- Receiving ----------------------------------------------------------------------------------
@@ -172,7 +198,8 @@ void MultiplexStreams::Stream::start() {
 
 void MultiplexStreams::Stream::on_read(bool ok) {
   MutexLock lock(mutex_);
-  held_.begin_message();
+  held_.begin_message(static_cast<std::size_t>(incoming_.operations_size()));
+  is_backlog_ = held_.is_behind();
   if (ok) {
     const std::optional<std::size_t> room = accept_operations();
     lock.unlock();
@@ -237,9 +264,12 @@ void MultiplexStreams::Stream::start_operation(std::unique_ptr<OperationRequest>
     return run(asked.mutable_get(),
                new Operation<v1::GetResponse>(self(), std::move(request), arrived));
   auto* const operation = new Operation<v1::WriteResponse>(self(), std::move(request), arrived);
-  if (asked.has_put()) return run(asked.mutable_put(), operation);
-  if (asked.has_delete_()) return run(asked.mutable_delete_(), operation);
-  run(asked.mutable_update(), operation);
+  const auto start_write = [run, &asked, operation] {
+    if (asked.has_put()) return run(asked.mutable_put(), operation);
+    if (asked.has_delete_()) return run(asked.mutable_delete_(), operation);
+    run(asked.mutable_update(), operation);
+  };
+  is_backlog_ ? operation->hold(start_write) : start_write();
 }
 
 // ---- After a process pause ----------------------------------------------------------------------
@@ -247,32 +277,42 @@ void MultiplexStreams::Stream::start_operation(std::unique_ptr<OperationRequest>
 void MultiplexStreams::Stream::cancel_operations() {
   for (const std::uint32_t tag : incoming_.cancel()) {
     MutexLock lock(mutex_);
-    if (held_.empty()) return;
+    if (held_.is_idle()) return;
     const PausedWrites::Resume resume = held_.take(tag);
     lock.unlock();
-    if (resume != nullptr) resume(true);
+    if (resume != nullptr) resume(PausedWrites::Verdict::kCancelled);
   }
 }
 
-void MultiplexStreams::Stream::hold(std::uint32_t tag, std::int64_t ms,
+void MultiplexStreams::Stream::hold(std::uint32_t tag, Instant deadline,
                                     PausedWrites::Resume resume) {
   const MutexLock lock(mutex_);
-  held_.hold(tag, after_ms(monotonic_now(), ms), std::move(resume));
+  held_.hold(tag, monotonic_now(), deadline, std::move(resume));
   schedule_release();
 }
 
+void MultiplexStreams::Stream::count_rejected(const OperationRequest& write, Instant arrived,
+                                              const v1::Failure& failure) const {
+  Metered metered = all_.admission_.metered(write.has_put()      ? rule_for(write.put())
+                                            : write.has_update() ? rule_for(write.update())
+                                                                 : rule_for(write.delete_()));
+  metered.began = arrived;
+  metered.count(failure.code());
+}
+
 void MultiplexStreams::Stream::schedule_release() {
-  if (!held_.empty() && !std::exchange(is_release_scheduled_, true))
+  if (!held_.is_idle() && !std::exchange(is_release_scheduled_, true))
     call_after(kCheckPausedWritesMs, [this] { release_held(); });
 }
 
 void MultiplexStreams::Stream::release_held() {
   MutexLock lock(mutex_);
-  const std::vector<PausedWrites::Resume> released = held_.release(monotonic_now());
+  const std::vector<PausedWrites::Released> released = held_.release(monotonic_now());
   is_release_scheduled_ = false;
   schedule_release();
   lock.unlock();
-  for (const PausedWrites::Resume& resume : released) resume(is_cancelled());
+  for (const auto& [resume, verdict] : released)
+    resume(is_cancelled() ? PausedWrites::Verdict::kCancelled : verdict);
 }
 
 // ---- Sending ------------------------------------------------------------------------------------

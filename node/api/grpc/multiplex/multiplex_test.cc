@@ -117,7 +117,8 @@ TEST(Multiplex, AfterAPauseCancelledAndExpiredWritesAreNotApplied) {
   client.next.add_cancel(999);
   EXPECT_TRUE(client.run("put {key: 'wanted'}").has_write());
   for (const std::uint32_t tag : {cancelled, expired}) {
-    EXPECT_EQ(client.await(tag).failure().code(), grpc::CANCELLED);
+    EXPECT_EQ(client.await(tag).failure().code(),
+              tag == expired ? grpc::UNAVAILABLE : grpc::CANCELLED);
     EXPECT_EQ(client.await(tag).failure().outcome(), v1::Failure::NOT_APPLIED);
   }
   EXPECT_THAT(client.run("get {key: 'k'}").get().values(), testing::IsEmpty());
@@ -225,24 +226,39 @@ TEST(Multiplex, AStoppingNodeAnswersWhatItHasAcceptedAndIgnoresTheRest) {
 }
 
 TEST(PausedWrites, AWriteWaitsForItsTimeAndForTheBacklog) {
-  PausedWrites held(3);
-  const auto released_after_a_message = [&] {
-    held.begin_message();
-    held.end_message();
-    return held.release(Instant{100}).size();
+  PausedWrites held(3, 100);
+  const auto hold_at = [&](std::uint32_t ms) {
+    held.hold(ms, after_ms(Instant{}, ms), kNever, [](PausedWrites::Verdict) {});
   };
-  held.hold(1, Instant{100}, [](bool) {});
-  for (int i = 0; i < 2; ++i) EXPECT_TRUE(held.release(Instant{99}).empty());
-  held.begin_message();
-  for (int i = 0; i < 2; ++i) EXPECT_TRUE(held.release(Instant{100}).empty());
+  const auto released_at = [&](std::int64_t ms) {
+    return held.release(after_ms(Instant{}, ms)).size();
+  };
+  hold_at(0);
+  EXPECT_EQ(released_at(98) + released_at(99), 0U);
+  held.begin_message(1);
+  EXPECT_EQ(released_at(100) + released_at(101), 0U);
   held.end_message();
-  EXPECT_EQ(released_after_a_message(), 0U);
-  EXPECT_EQ(held.release(Instant{100}).size(), 1U);
+  EXPECT_EQ(released_at(102), 0U);
+  EXPECT_EQ(released_at(103), 1U);
+  EXPECT_TRUE(held.is_idle());
 
-  // A stream that never rests.
-  held.hold(2, Instant{100}, [](bool) {});
-  for (int i = 0; i < 3; ++i) EXPECT_EQ(released_after_a_message(), 0U);
-  EXPECT_EQ(released_after_a_message(), 1U);
+  // On a stream that never rests, the operation after a full window proves that the backlog is read.
+  hold_at(1000);
+  for (int i = 1; i <= 4; ++i) {
+    held.begin_message(1);
+    held.end_message();
+    EXPECT_EQ(released_at(1100 + i), i == 4 ? 1U : 0U);
+  }
+
+  // The node pauses again while a write is held.
+  hold_at(2000);
+  for (const int ms : {2001, 5000, 5099}) EXPECT_EQ(released_at(ms), 0U);
+  EXPECT_EQ(released_at(5100), 1U);
+
+  // The backlog outlasts a cancelled write.
+  hold_at(6000);
+  EXPECT_NE(held.take(6000), nullptr);
+  EXPECT_TRUE(held.is_behind());
 }
 
 TEST(ResultQueue, BoundsWaitingValuesAndTheSizeOfMessages) {

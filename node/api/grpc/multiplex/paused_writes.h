@@ -5,6 +5,7 @@
 // may need much longer for that. Not thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -16,37 +17,50 @@ namespace kv {
 
 class PausedWrites {
  public:
-  using Resume = std::function<void(bool is_cancelled)>;
+  enum class Verdict : std::uint8_t { kStart, kCancelled, kExpired };
+  using Resume = std::function<void(Verdict)>;
+  struct Released {
+    Resume resume;
+    Verdict verdict = Verdict::kStart;
+  };
 
-  // `max_backlog` is how many messages a client can send to a node that does not answer.
-  explicit PausedWrites(std::uint64_t max_backlog) : max_backlog_(max_backlog) {}
+  // `window` is how many operations a client can send to a node that does not answer.
+  PausedWrites(std::size_t window, std::int64_t wait_ms) : window_(window), wait_ms_(wait_ms) {}
 
-  // Tags must ascend, and `until` must not decrease.
-  void hold(std::uint32_t tag, Instant until, Resume resume);
+  void hold(std::uint32_t tag, Instant now, Instant deadline, Resume resume);
   // Removes a write and returns its callback, or null if it is not held.
   Resume take(std::uint32_t tag);
+  // Whether the backlog may not have been read yet. Then further writes must be held, too.
+  bool is_behind() const { return is_behind_; }
 
   // Call these before and after handling each message, and the end of the messages.
-  void begin_message();
+  void begin_message(std::size_t operations);
   void end_message() { is_handling_ = false; }
 
-  // Removes and returns the writes that may go on, in order. Call it periodically: the backlog has
-  // been read if no message has been handled since the previous call.
-  std::vector<Resume> release(Instant now);
-  bool empty() const { return writes_.empty(); }
+  // Removes and returns the writes that may start or have expired. Call it every few milliseconds
+  // until is_idle(). The backlog counts as read if no message has come since the previous call, or
+  // if more than a window of operations has come since the pause.
+  std::vector<Released> release(Instant now);
+  bool is_idle() const { return writes_.empty() && !is_behind_; }
 
  private:
   struct Write {
     Instant until;
-    std::uint64_t message = 0;  // the number of the message that brought it
+    Instant deadline;
     Resume resume;
   };
 
-  const std::uint64_t max_backlog_;
+  void fall_behind(Instant now);
+
+  const std::size_t window_;
+  const std::int64_t wait_ms_;
   std::map<std::uint32_t, Write> writes_;  // by tag
-  std::uint64_t messages_ = 0;
+  bool is_behind_ = false;
+  Instant behind_since_{};
+  std::size_t operations_ = 0;  // since then
+  Instant checked_at_{};
+  bool is_quiet_ = false;  // since then
   bool is_handling_ = false;
-  bool is_quiet_ = false;  // since the last release()
 };
 
 }  // namespace kv

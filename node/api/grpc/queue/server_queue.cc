@@ -7,9 +7,9 @@
 namespace kv {
 namespace {
 
-// So many calls of each method are expected at a time. Further ones wait inside gRPC.
+// This many calls of each method are expected at a time. Further ones wait inside gRPC.
 constexpr int kExpectedCalls = 4;
-// A thread collects events for at most so long before it executes their requests.
+// A thread collects events for at most this long before it executes their requests.
 constexpr std::int64_t kCollectEventsUs = 1000;
 
 }  // namespace
