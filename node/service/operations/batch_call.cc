@@ -11,7 +11,7 @@ namespace {
 
 constexpr int kFewOperations = 16;  // a batch of more is executed as bulk
 constexpr std::size_t kFirstReads = 4;
-// Each answer allows so many more gets at once, so 1,000 small ones take four round trips.
+// Each answer allows this many more gets at once, so 1,000 small ones take four round trips.
 constexpr std::size_t kReadsPerAnswer = 6;
 // The limit for gets whose memory the shards may not bound.
 constexpr std::size_t kMostUnpacedReads = 32;
@@ -59,7 +59,10 @@ BatchCall::BatchCall(const Operations& operations, v1::BatchRequest& request, In
 }
 
 std::size_t BatchCall::reads_at_once() const {
-  return std::clamp<std::size_t>(max_bytes_ / largest_, 1,
+  // Where the shards bound the memory, one large value need not slow all the others down.
+  const bool uses_mean = most_reads_ > kMostUnpacedReads && read_ > 0;
+  const std::size_t expected_bytes = uses_mean ? 1 + bytes_ / read_ : largest_;
+  return std::clamp<std::size_t>(max_bytes_ / expected_bytes, 1,
                                  std::min(kFirstReads + kReadsPerAnswer * read_, most_reads_));
 }
 
