@@ -53,6 +53,7 @@ constexpr std::int64_t kFinishMs = 30'000;
 constexpr std::chrono::milliseconds kTickPeriod{1000};
 // Above every limit of ours, so that ours give the error.
 constexpr int kMaxClientMessageBytes = 16 << 20;
+constexpr std::size_t kMaxGrpcThreads = 16;
 
 MemoryBudget::Options budget_of(const MemoryPlan& plan) {
   return {.client_bytes = plan.clients,
@@ -402,10 +403,12 @@ absl::Status Server::Impl::start_clients() {
   ticker.start({.period = kTickPeriod}, [this] { tick(); });
   const ClientConnections::Options clients{
       .memory = &memory, .requires_login = [this] { return authorizer->is_login_required(); }};
+  const std::size_t threads = std::max(
+      shards->all().size(), std::min<std::size_t>(storage::usable_cores() / 2, kMaxGrpcThreads));
   return client_listener.start(
       {own().listen_client.empty() ? own().client : own().listen_client, options.client_netns,
        kMaxClientMessageBytes, true, storage::lowest_client_socket(), clients, tls_setup.get(),
-       shards->all().size()},
+       threads},
       {key_value_service.get(), admin_service.get(), backup_service.get()});
 }
 

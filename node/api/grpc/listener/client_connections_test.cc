@@ -249,6 +249,17 @@ TEST_F(GrpcMemory, ACancelledPutIsNoLongerChargedAndHidesNoOther) {
   EXPECT_TRUE(comes_true([&] { return budget_.disconnected() == 1; }));
 }
 
+TEST_F(GrpcMemory, HealthChecksAreAnsweredWhileTheOnlyThreadHangsOnTheDisk) {
+  start();
+  const auto stub = connect();
+  ASSERT_TRUE(put(*stub, "k", 1));
+  shards_.engine().commits().hold();
+  const std::jthread writer([&] { EXPECT_TRUE(put(*stub, "k", 1)); });
+  shards_.engine().commits().await_waiting();
+  HaltingClient(listener_.port()).check_health();
+  shards_.engine().commits().open();
+}
+
 TEST_F(GrpcMemory, AHealthCheckGivesNoShare) {
   start({.requires_login = [] { return true; }});
   HaltingClient balancer(listener_.port());

@@ -173,21 +173,28 @@ absl::Status Listener::start(const Options& options, const std::vector<GrpcServi
     const absl::Status listening = acceptor->listen(options.address, options.netns);
     if (!listening.ok()) return listening;
   }
-  queue_ = std::make_unique<ServerQueue>(builder.AddCompletionQueue(), clients_.get());
+  // Calls of other nodes may carry heartbeats.
+  queue_ = std::make_unique<ServerQueue>(
+      builder.AddCompletionQueue(), clients_.get(), options.threads,
+      options.address.empty() ? Shard::Turn::Length::kBrief : Shard::Turn::Length::kAny);
   server_ = builder.BuildAndStart();
   if (server_ == nullptr) return absl::InternalError("gRPC does not start, and logs why");
   for (GrpcService* service : services_) service->serve(*queue_);
-  // Calls of other nodes may carry heartbeats.
-  queue_->start(options.shards + 1,
-                options.address.empty() ? Shard::Turn::Length::kBrief : Shard::Turn::Length::kAny);
   acceptor_ = std::move(acceptor);
-  if (acceptor_ != nullptr) acceptor_->start();
+  if (acceptor_ != nullptr) {
+    queue_->start();
+    acceptor_->start();
+  }
   return absl::OkStatus();
 }
 
 int Listener::port() const { return acceptor_->port(); }
 
-void Listener::accept(int socket) { grpc::AddInsecureChannelFromFd(server_.get(), socket); }
+// The threads start only now: most nodes never need them, and they would also poll the clients' sockets.
+void Listener::accept(int socket) {
+  queue_->start();
+  grpc::AddInsecureChannelFromFd(server_.get(), socket);
+}
 
 void Listener::stop(std::int64_t grace_ms) {
   if (server_ == nullptr) return;

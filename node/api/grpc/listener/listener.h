@@ -32,7 +32,7 @@ class Listener {
     int lowest_socket = 0;                 // for clients; who gets none from there on is refused
     ClientConnections::Options clients{};  // without a budget, nothing is charged
     tls::Setup* tls = nullptr;             // for connections to `address`; outlives it
-    std::size_t shards = 1;                // of the node, which determine the number of threads
+    std::size_t threads = 1;               // that serve calls; at least one for each shard
   };
 
   Listener();

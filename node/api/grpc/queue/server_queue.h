@@ -4,15 +4,21 @@
 // group commit and are usually answered without waking another thread. Handlers must therefore
 // never wait for a shard. docs/design/grpc.md has the reasons.
 //
+// Every thread that waits in gRPC costs wake-ups, so there are few. A standby thread serves calls
+// only while all of them are stuck, for example in a long script or on a hung disk.
+//
 // One thread sets it up and stops it.
 #pragma once
 
 #include <grpcpp/completion_queue.h>
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <future>
 #include <memory>
+#include <mutex>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -31,8 +37,12 @@ using UnaryMethod = void (Service::*)(grpc::ServerContext*, Request*,
 class ServerQueue {
  public:
   // `clients` outlives it, or is null.
-  ServerQueue(std::unique_ptr<grpc::ServerCompletionQueue> queue, ClientConnections* clients)
-      : queue_(std::move(queue)), clients_(clients) {}
+  ServerQueue(std::unique_ptr<grpc::ServerCompletionQueue> queue, ClientConnections* clients,
+              std::size_t threads, Shard::Turn::Length turn_length)
+      : queue_(std::move(queue)),
+        clients_(clients),
+        thread_count_(threads),
+        turn_length_(turn_length) {}
 
   // Serves each call of `method` with a new `Call(arguments...)`, a class derived from one in
   // server_call.h. The arguments are copied here, and the copies outlive all calls. The server must
@@ -54,17 +64,28 @@ class ServerQueue {
     serve<UnaryServerCall<Request, Response>>(service, method, std::move(handler));
   }
 
-  void start(std::size_t threads, Shard::Turn::Length turn_length);
+  // Starts the threads, unless they run already. Thread-safe.
+  void start();
   // Waits until all calls are destroyed, and ends the threads. The server must have been shut down.
   void stop();
 
  private:
   void add(std::function<void(const std::shared_ptr<const ServerCall::Method>&)> expect_call);
-  void run(Shard::Turn::Length turn_length);
+  void run();
+  void stand_by(const std::future<void>& stopped);
+  // Handles this event, and all others that are ready.
+  void take_turn(void* tag, bool ok);
 
   const std::unique_ptr<grpc::ServerCompletionQueue> queue_;
   ClientConnections* const clients_;
+  const std::size_t thread_count_;
+  const Shard::Turn::Length turn_length_;
   std::vector<std::future<void>> methods_ended_;  // Each is ready when its last call is destroyed.
+  // These two do not count the standby thread.
+  std::atomic<std::uint64_t> turns_begun_ = 0;
+  std::atomic<std::uint64_t> turns_ended_ = 0;
+  std::once_flag started_;
+  std::promise<void> stopped_;
   std::vector<std::thread> threads_;
 };
 

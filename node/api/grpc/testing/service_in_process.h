@@ -33,7 +33,7 @@ class ServiceInProcess {
                                             shards_.shards(), shards_.ring(), NodeIndex{0}, *users)
                                       : nullptr) {
     const absl::Status listening = listener_.start(
-        {.address = "127.0.0.1:0", .netns = "", .max_message_bytes = 16 << 20, .shards = 2},
+        {.address = "127.0.0.1:0", .netns = "", .max_message_bytes = 16 << 20, .threads = 2},
         {&service_, &admin_service_});
     KV_CHECK(listening.ok(), "some port is free");
     address_ = "127.0.0.1:" + std::to_string(listener_.port());
