@@ -27,13 +27,21 @@ cluster_with_records() {
 
 # node_puts LEVEL
 node_puts() {
-  local before printed rate operations p50 p99
+  local printed=$bench_folder/node-puts client input before rate operations p50 p99
   $has_node_package || return 0
+  : >"$printed"
+  exec {input}> >(NODE_PATH=$bench_folder/node/node_modules \
+    node "$KV_ROOT/bench/node_puts.js" "$KV_ENDPOINTS" "$1" "$callers" "$keys" "$seconds" >>"$printed")
+  client=$!
+  await 60 grep -q ready "$printed" || die "node_puts.js does not begin"
+  await_deferred_work
   before=$(used_ms)
-  printed=$(NODE_PATH=$bench_folder/node/node_modules node "$KV_ROOT/bench/node_puts.js" "$KV_ENDPOINTS" "$1" "$callers" "$keys" "$seconds")
+  echo >&"$input"
+  exec {input}>&-
+  wait "$client" || die "node_puts.js has failed"
   await_equal
   await_deferred_work
-  read -r rate operations p50 p99 <<<"$printed"
+  read -r rate operations p50 p99 < <(tail -n 1 "$printed")
   note put "Dunlin/$1/node" "$rate" "$operations" $(($(used_ms) - before)) "$p50" "$p99"
 }
 
