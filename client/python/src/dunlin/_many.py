@@ -17,7 +17,8 @@ from ._retry import Attempts, unknown_outcome
 Request = TypeVar("Request", bound=Message)
 Response = TypeVar("Response", bound=Message)
 
-_BATCH_OPERATIONS = 250
+_GETS_PER_BATCH = 1000
+_PUTS_PER_BATCH = 250  # fewer, so that a busy node finishes them within one attempt
 _BATCH_BYTES = 1 << 20
 
 
@@ -26,7 +27,8 @@ async def send_many(
 ) -> list[Response | DunlinError]:
     """Returns the outcome of each get or put. Once a batch has used up its timeout, the remaining requests are not sent."""
     outcomes: list[Response | DunlinError] = []
-    for group in _groups(requests, 1 if one_by_one else _BATCH_OPERATIONS):
+    longest = _GETS_PER_BATCH if requests and isinstance(requests[0], _wire.GetRequest) else _PUTS_PER_BATCH
+    for group in _groups(requests, 1 if one_by_one else longest):
         try:
             outcomes += [await send_one(group[0])] if len(group) == 1 else await _Batch[Response](group).run(nodes, timeout)
         except DunlinError as error:
