@@ -189,6 +189,11 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOption
   rocksdb::ColumnFamilyOptions meta = small;
   meta.memtable_insert_with_hint_prefix_extractor.reset(
       rocksdb::NewFixedPrefixTransform(replica_key(Partition{}).size()));
+  // Request ids are scattered over all partitions, so every compaction of level 0 rewrites the whole
+  // next level. Small levels and tables keep the older generations out of those compactions.
+  meta.write_buffer_size = log.write_buffer_size;
+  meta.max_bytes_for_level_base = kTableBytes;
+  meta.target_file_size_base = kTableBytes / 4;
   return {{rocksdb::kDefaultColumnFamilyName, small},
           {"objects", objects},
           {"log", log},
