@@ -32,13 +32,35 @@ Visit use_window(const ApplicationKey& key, const Turn& turn) {
                       {"PTTL", key.name}}};
 }
 
+bool may_have_opened(const Visit& request) {
+  return request.adds() && (!request.is_answered() || request.replies.front().is_null());
+}
+
+// If its own window is deleted concurrently, a request ends with any window that has not been deleted.
+bool may_end_early(const MergeTable& order, const ApplicationKey& key, std::span<const Visit> all,
+                   const Visit& request, const Visit& read) {
+  bool may_lose_window = false;
+  bool may_join_ended = false;
+  for (const Visit& opener : all) {
+    if (!may_have_opened(opener) || !order.may_see(*read.command, *opener.command) ||
+        !order.may_last(*opener.command, window_ms(key), *request.command))
+      continue;
+    const auto has_deleted = [&](const Visit& each) {
+      return each.does == Visit::Does::kDelete && each.must_see(opener) && read.must_see(each);
+    };
+    may_lose_window |= may_be_deleted(order, all, opener, read);
+    may_join_ended |= !order.must_last(*opener.command, window_ms(key), *read.command) &&
+                      std::ranges::none_of(all, has_deleted);
+  }
+  return may_lose_window && may_join_ended;
+}
+
 bool may_still_count(const MergeTable& order, const ApplicationKey& key, std::span<const Visit> all,
                      const Visit& request, const MergeTable::Command& now) {
   if (order.may_last(*request.command, window_ms(key), now)) return true;
   return std::ranges::any_of(all, [&](const Visit& opener) {
-    const bool may_have_opened =
-        opener.adds() && (!opener.is_answered() || opener.replies.front().is_null());
-    return may_have_opened && order.may_last(*request.command, window_ms(key), *opener.command) &&
+    return may_have_opened(opener) &&
+           order.may_last(*request.command, window_ms(key), *opener.command) &&
            order.may_see(now, *opener.command) &&
            order.may_last(*opener.command, window_ms(key), now);
   });
@@ -57,7 +79,8 @@ std::string judge_window(const MergeTable& order, const ApplicationKey& key,
     if (may_still_count(order, key, all, request, now)) ++most;
     if (read.must_see(request) &&
         order.must_last(*request.command, request.replies.back().number, now) &&
-        !may_be_deleted(order, all, request, read))
+        !may_be_deleted(order, all, request, read) &&
+        !may_end_early(order, key, all, request, read))
       ++least;
   }
   std::int64_t count = 0;
