@@ -325,7 +325,7 @@ class Bucket {
    * @param {import("./wire").Method<Request, Response>} method @param {NoInfer<Request>} request @param {Turn} turn
    */
   async #read(method, request, turn) {
-    const response = await this.#cluster.call(method, { ...request, session: turn.session() }, turn.plan);
+    const response = await this.#cluster.call(method, { session: turn.session(), ...request }, turn.plan);
     turn.note(response);
     return response;
   }
@@ -368,21 +368,20 @@ class Bucket {
 
   /** @param {api.Bytes} key @param {PutRequest & UpdateRequest} fields @param {api.ConditionalOptions & api.Expiry} options */
   #writeRequest(key, fields, options) {
-    return {
-      ...this.#about(key, options),
-      ...fields,
+    // Object.assign is several times as fast here as spreading.
+    return Object.assign(this.#about(key, options), fields, {
       token: input.opaque("token", options.token),
       condition: input.condition(options.condition),
       durability: input.durability(options.durability),
       ttl_ms: input.integer("ttlMs", options.ttlMs),
       request_id: input.bytes("requestId", options.requestId ?? ""),
-    };
+    });
   }
 
   /** @param {WriteMethod} method @param {PutRequest & UpdateRequest} request @param {Turn} turn */
   async #send(method, request, { plan, session, note }) {
     try {
-      const response = await this.#cluster.write(method, { ...request, session: session() }, plan, note);
+      const response = await this.#cluster.write(method, { session: session(), ...request }, plan, note);
       note(response);
       return response;
     } catch (error) {

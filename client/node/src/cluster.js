@@ -1,4 +1,4 @@
-// Failover and retries. Every request of the package goes through Cluster.run.
+// Failover and retries. Every request of the package goes through Cluster.#run.
 const { Connection } = require("./connection");
 const { LARGEST_REQUEST_BYTES } = require("./dispatch/shared-stream");
 const { NotApplied, OutcomeUnknown } = require("./errors");
@@ -26,8 +26,7 @@ const { Failure, isTransient } = require("./wire");
 
 /**
  * @template T
- * @typedef {(connection: Connection, deadline: number, limits: TimeLimits) => Promise<T>} Attempt
- * `deadline` is that of an attempt that starts at once.
+ * @typedef {(connection: Connection, retries: Retries) => Promise<T>} Attempt
  */
 
 /** @typedef {"small" | "large"} Lane Large messages have their own connection, so that they do not delay small ones. */
@@ -78,7 +77,11 @@ class Cluster {
    */
   async call(method, request, plan) {
     const bytes = serialize(method, request);
-    return this.run(plan, ({ dispatcher }, _, limits) => dispatcher.send(method, bytes, plan, limits), laneOf(bytes));
+    return this.#run(
+      plan,
+      ({ dispatcher }, retries) => dispatcher.send(method, bytes, plan, retries.limits()),
+      laneOf(bytes),
+    );
   }
 
   /**
@@ -95,8 +98,8 @@ class Cluster {
     }
     let bytes = serialize(method, request);
     /** @type {Attempt<Response>} */
-    const attempt = ({ dispatcher }, _, limits) =>
-      dispatcher.send(method, bytes, plan, limits).catch((failure) => {
+    const attempt = ({ dispatcher }, retries) =>
+      dispatcher.send(method, bytes, plan, retries.limits()).catch((failure) => {
         if (failure.mayBeApplied && request.first_attempt) {
           request.first_attempt = false;
           bytes = serialize(method, request);
@@ -105,7 +108,7 @@ class Cluster {
         throw failure;
       });
     try {
-      const response = await this.run({ write: "repeatable", ...plan }, attempt, laneOf(bytes));
+      const response = await this.#run({ write: "repeatable", ...plan }, attempt, laneOf(bytes));
       request.first_attempt = false;
       return response;
     } catch (error) {
@@ -115,12 +118,26 @@ class Cluster {
   }
 
   /**
+   * Starts a scan or a watch. These do not wait in a dispatcher's queue.
+   * @template T
+   * @param {Plan} plan @param {(connection: Connection, deadline: number) => Promise<T>} start @param {Lane} lane
+   */
+  open(plan, start, lane = "small") {
+    /** @type {Attempt<T>} */
+    const attempt = async (connection, retries) => {
+      await connection.connect(plan.scope, retries.attemptDeadline());
+      return start(connection, retries.attemptDeadline());
+    };
+    return this.#run(plan, attempt, lane);
+  }
+
+  /**
    * Asks the nodes in rounds, each once in a round.
    * @template T
    * @param {Plan} plan @param {Attempt<T>} attempt @param {Lane} lane
    * @returns {Promise<T>}
    */
-  async run(plan, attempt, lane = "small") {
+  async #run(plan, attempt, lane) {
     if (this.#endpoints.length === 0) throw new NotApplied("UNAVAILABLE", "no endpoint was given");
     const retries = new Retries(plan, this.#endpoints.length);
     do {
@@ -165,8 +182,7 @@ class Cluster {
     const connection = this.#connection(index, lane);
     connection.acquire();
     try {
-      await connection.connect(scope, retries.attemptDeadline());
-      return await attempt(connection, retries.attemptDeadline(), retries.limits());
+      return await attempt(connection, retries);
     } catch (failure) {
       if (!(failure instanceof Failure && failure.isLeftOut) || lane === "large" || scope.isEnded) throw failure;
     } finally {

@@ -53,10 +53,6 @@ class Connection {
   #identity;
   /** @type {NodeJS.Timeout | undefined} keeps the process alive while the connection has users */
   #keepAlive;
-  /** @type {Promise<void> | undefined} shared by all calls that wait for the channel */
-  #stateChange;
-  /** @type {Promise<string> | undefined} */
-  #knownObstacle;
 
   /** @param {Endpoint} endpoint @param {Identity} identity @param {import("./dispatch/dispatcher").DispatchOptions} dispatch */
   constructor({ address, host }, identity, dispatch) {
@@ -72,6 +68,10 @@ class Connection {
           ...CHANNEL_OPTIONS,
           "grpc.enable_http_proxy": LOOPBACK_TARGET.test(address) ? 0 : 1,
         });
+  }
+
+  get isReady() {
+    return this.#client.getChannel().getConnectivityState(false) === READY;
   }
 
   acquire() {
@@ -111,15 +111,9 @@ class Connection {
       if (state === TRANSIENT_FAILURE || left <= 0) {
         this.retire();
         const reason = left > 0 ? await this.#obstacle(scope, deadline) : "no answer in time";
-        throw new Failure("UNAVAILABLE", `cannot connect to ${this.address}: ${reason}`);
+        throw Failure.unreachable(this.address, reason);
       }
-      this.#stateChange ??= new Promise((changed) =>
-        channel.watchConnectivityState(channel.getConnectivityState(false), Infinity, () => {
-          this.#stateChange = undefined;
-          changed();
-        }),
-      );
-      await scope.sleep(left, this.#stateChange);
+      await scope.sleep(left, new Promise((changed) => channel.watchConnectivityState(state, Infinity, changed)));
     }
   }
 
@@ -128,11 +122,10 @@ class Connection {
    * @param {Scope} scope @param {number} deadline
    */
   #obstacle(scope, deadline) {
-    this.#knownObstacle ??= this.call(Admin.WhoAmI, Buffer.alloc(0), scope, deadline).then(
+    return this.call(Admin.WhoAmI, Buffer.alloc(0), scope, deadline).then(
       () => "it was not ready",
       ({ message }) => message.replace(/^.*(Last error|broke off): (Error: )?|\.? Resolution note.*/gs, ""),
     );
-    return this.#knownObstacle;
   }
 
   /** Opens the call of a shared stream. It does not count as a user of the connection. */

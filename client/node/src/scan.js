@@ -25,7 +25,7 @@ function successor(key) {
  */
 async function* scan(cluster, request, plan) {
   for (;;) {
-    const stream = await cluster.run(
+    const stream = await cluster.open(
       plan,
       (connection, deadline) =>
         connection.stream(KeyValue.Scan, request, plan.scope, { deadline, silenceMs: plan.timeoutMs }),

@@ -13,7 +13,7 @@ const NODE_SILENCE_MS = 30_000;
 /** @param {Cluster} cluster @param {WatchRequest} request @param {Plan} plan */
 function open(cluster, request, plan) {
   const silenceMs = request.cluster ? CLUSTER_SILENCE_MS : NODE_SILENCE_MS;
-  return cluster.run(plan, async (connection, deadline) => {
+  return cluster.open(plan, async (connection, deadline) => {
     const { address } = connection;
     const stream = await connection.stream(KeyValue.Watch, request, plan.scope, {
       deadline,

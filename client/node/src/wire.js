@@ -107,6 +107,11 @@ class Failure extends Error {
     });
   }
 
+  /** @param {string} address @param {string} reason */
+  static unreachable(address, reason) {
+    return new Failure("UNAVAILABLE", `cannot connect to ${address}: ${reason}`);
+  }
+
   /** The request was sent. @param {string} address */
   static timedOut(address) {
     return Object.assign(new Failure("DEADLINE_EXCEEDED", `${address} did not answer in time`), { mayBeApplied: true });

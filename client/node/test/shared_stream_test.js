@@ -268,6 +268,19 @@ test("a call leaves a queue that stands still, and a lock's holder does not queu
   assert.equal((await bucket.put("k", "v", { timeoutMs: 8000 })).coordinator, "other");
 });
 
+test("a call leaves a node that accepts the connection but never answers", async (t) => {
+  const mute = net.createServer((socket) => t.after(() => socket.destroy()));
+  await once(mute.listen(0, "127.0.0.1").unref(), "listening");
+  const client = new Client([`127.0.0.1:${mute.address().port}`, await startNode(t, { Put: () => ({}) })]);
+  t.after(() => client.close());
+  const patient = client.bucket().put("patient", "v", { timeoutMs: 60_000 });
+  await client
+    .bucket()
+    .put("hasty", "v", { timeoutMs: 200 })
+    .catch(() => {});
+  await assert.doesNotReject(patient);
+});
+
 test("a call keeps the process alive, and an idle stream does not", async (t) => {
   const node = streamingNode(({ reply }) => void setTimeout(reply, 100, WRITTEN));
   const program = `

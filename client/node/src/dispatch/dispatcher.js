@@ -1,5 +1,6 @@
+const { Scope } = require("../scope");
 const { Failure, streamFieldOf } = require("../wire");
-const { Operation } = require("./operation");
+const { LONGEST_CALL_MS, Operation } = require("./operation");
 const { SharedStream } = require("./shared-stream");
 const { Streams } = require("./streams");
 /** @import { Plan } from "../cluster" */
@@ -16,6 +17,7 @@ const { Streams } = require("./streams");
 // The share of its remaining time that a call may wait in a queue. Without this limit, an overloaded client would send
 // every request just before its deadline, and all of them would end with an unknown outcome.
 const QUEUE_SHARE = 0.8;
+const CANCELLED = new Failure("CANCELLED", "cancelled");
 
 /**
  * Sends the requests of one connection, on the shared stream if possible, and limits how many are in flight. The others
@@ -27,6 +29,12 @@ class Dispatcher {
   #freeUnaryCalls;
   /** @type {Record<"urgent" | "unary" | "streamable", Set<Operation>>} served in this order */
   #queues = { urgent: new Set(), unary: new Set(), streamable: new Set() };
+  /** @type {[Operation, Set<Operation>][]} operations that were queued in this turn, each with its queue */
+  #arrivals = [];
+  /** @type {Scope | undefined} of the wait for the connection, while that lasts */
+  #connecting;
+  /** @type {Failure | undefined} what queued operations fail with once the connection is retired */
+  #failure;
   #isScheduled = false;
   /** When a request was last sent. */
   #progressAt = 0;
@@ -49,9 +57,8 @@ class Dispatcher {
     const result = new Promise((resolve, reject) => {
       const operation = new Operation(method, request, scope, limits, resolve, reject);
       const queue = this.#queues[isUrgent ? "urgent" : streamFieldOf(method) ? "streamable" : "unary"];
-      const now = performance.now();
       queue.add(operation);
-      this.#limitWait(operation, queue, now, now + QUEUE_SHARE * (limits.deadline - now));
+      this.#arrivals.push([operation, queue]);
       this.schedule();
     });
     return /** @type {Promise<Response>} */ (result);
@@ -65,6 +72,12 @@ class Dispatcher {
       this.#isScheduled = false;
       for (const queue of Object.values(this.#queues)) this.#serve(queue);
       this.#streams?.flush();
+      // The waits begin only now, so that the time for starting a large burst is not blamed on the node.
+      for (const [operation, queue] of this.#arrivals.splice(0)) {
+        if (!queue.has(operation)) continue;
+        const now = performance.now();
+        this.#limitWait(operation, queue, now, now + QUEUE_SHARE * (operation.deadline - now));
+      }
     });
   }
 
@@ -81,19 +94,52 @@ class Dispatcher {
     operation.wait(Math.min(operation.attemptMs, latest - since), () => {
       if (!operation.scope.isEnded && !isLastWait && this.#progressAt > since) {
         this.#limitWait(operation, queue, performance.now(), latest);
+        return;
+      }
+      queue.delete(operation);
+      if (operation.scope.isEnded) {
+        operation.fail(CANCELLED);
+        if (Object.values(this.#queues).every(({ size }) => size === 0)) this.#connecting?.cancel();
+      } else if (this.#connecting) {
+        this.#failure ??= Failure.unreachable(this.#connection.address, "no answer in time");
+        this.#connection.retire();
+        this.#connecting.cancel();
+        operation.fail(this.#failure);
       } else {
-        queue.delete(operation);
         operation.fail(Object.assign(this.#expired(), { isTooLate: isLastWait }));
       }
     });
   }
 
+  /** Connects once for all queued operations. Their waits limit the time. */
+  async #connect() {
+    const scope = new Scope();
+    this.#connecting = scope;
+    this.#connection.acquire();
+    try {
+      await this.#connection.connect(scope, performance.now() + LONGEST_CALL_MS);
+    } catch (failure) {
+      if (!scope.isEnded) this.#failure = /** @type {Failure} */ (failure);
+    }
+    this.#connection.release();
+    this.#connecting = undefined;
+    this.schedule();
+  }
+
   /** @param {Set<Operation>} queue */
   #serve(queue) {
-    const { address } = this.#connection;
+    if (queue.size === 0 || this.#connecting) return;
+    const { address, isRetired, isReady } = this.#connection;
+    if (isRetired) {
+      this.#failure ??= new Failure("UNAVAILABLE", `the connection to ${address} failed`);
+    } else if (!isReady) {
+      void this.#connect();
+      return;
+    }
     for (const operation of queue) {
       const now = performance.now();
-      if (this.#connection.isRetired) operation.fail(new Failure("UNAVAILABLE", `the connection to ${address} failed`));
+      if (operation.scope.isEnded) operation.fail(CANCELLED);
+      else if (this.#failure) operation.fail(this.#failure);
       else if (now >= operation.deadline) operation.fail(this.#expired());
       else if (this.#start(operation, now, queue === this.#queues.urgent)) this.#progressAt = now;
       else return;
