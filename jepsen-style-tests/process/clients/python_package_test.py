@@ -369,6 +369,18 @@ class Package(unittest.TestCase):
                 await held.wait()
                 return task
             assert asyncio.run(end_while_it_is_held()).cancelled() and not stored.lock_holder("cancelled")
+
+            async def close_while_it_is_held(cancels_first):
+                global locks
+                async with dunlin.AsyncClient(sys.argv[1], timeout=60) as closing:
+                    locks = closing.bucket("locks")
+                    task = await end_while_it_is_held()
+                    if cancels_first:
+                        task.cancel()
+                assert cancels_first or stored.lock_holder("cancelled")  # the task is still inside its block
+                return task
+            for cancels_first in (True, False):
+                assert asyncio.run(close_while_it_is_held(cancels_first)).cancelled() and not stored.lock_holder("cancelled")
         """)
 
     def test_a_cancelled_task_removes_a_claim_whose_answer_was_lost(self) -> None:
@@ -470,6 +482,15 @@ class Package(unittest.TestCase):
             # These must not keep the program from ending.
             other = dunlin.Client(sys.argv[1]).create_bucket("locks", "strict")
             left = other.watch(), other.lock("left", 600)
+        """)
+
+    def test_a_program_ends_while_a_stopped_thread_holds_the_mutex_of_a_watch(self) -> None:
+        self.program("""
+            import signal
+            signal.alarm(60)
+            watch = keys.watch("quiet")
+            holder = threading.Thread(target=watch._inner._stream._call()._state.condition.acquire)
+            holder.start(), holder.join()
         """)
 
     def test_a_watch_gives_up_after_its_patience(self):

@@ -101,7 +101,7 @@ class AsyncClient:
         return (await call(self._nodes, "Admin/WhoAmI", _wire.WhoAmIRequest(), _wire.WhoAmIResponse, self._timeout)).name or None
 
     async def close(self) -> None:
-        """Running calls and watches fail with CANCELLED. Release locks first, or they last until their TTL is over."""
+        """Running calls and watches fail with CANCELLED. Locks are no longer renewed, but can still be released."""
         await self._runtime.run_blocking(self._nodes.close)
 
     async def __aenter__(self) -> AsyncClient:

@@ -20,6 +20,8 @@ M = TypeVar("M", bound=Message)
 Timeout = Callable[[], float]  # returns the seconds for a call that starts now
 
 LARGE_BYTES = (64 << 10) - 32  # the stream's limit, less room for an operation's tag and timeout
+# A node that resumes after a pause must read past all calls in its socket to learn that they were cancelled.
+_UNARY_CALLS = 128
 _STREAM_KINDS = {"KeyValue/Get": "get", "KeyValue/Put": "put", "KeyValue/Delete": "delete", "KeyValue/Update": "update"}
 _BULK_METHODS = ("KeyValue/Batch", "KeyValue/Leaves")
 
@@ -34,6 +36,7 @@ class Link:
         self._endpoint = endpoint
         self._metadata = metadata
         self._connecting = Semaphore(runtime)
+        self._slots = Semaphore(runtime, _UNARY_CALLS) if runtime.needs_backpressure else None
 
     async def connect(self, timeout: float) -> Failure | None:
         """Waits until the node has answered once. This keeps a write from getting an unknown outcome at a node that was never reached."""
@@ -51,10 +54,16 @@ class Link:
         """Makes a unary call."""
         if not self.has_answered and (failure := await self.connect(timeout())):
             return failure
+        # The wait ends before the calls ahead time out, so that further ones do not follow them to a silent node.
+        if self._slots and not await self._slots.acquire(timeout() / 2):
+            return Failure(NotApplied(Code.DEADLINE_EXCEEDED, f"{self._endpoint} has not answered earlier calls"), is_connection_alive=True)
         try:
             encoded = await self._runtime.unary(self.channel.unary_unary(f"/kv.v1.{method}"), request, timeout(), self._metadata)
         except grpc.RpcError as error:
             return failure_of(error, self._endpoint)
+        finally:
+            if self._slots:
+                self._slots.release()
         answer: M = response.FromString(encoded)
         return answer
 

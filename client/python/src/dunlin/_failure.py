@@ -18,7 +18,7 @@ class Failure:
     is_answer: bool = False  # from a node, not from the connection
     may_be_applied: bool = False
     session: bytes = b""
-    is_connection_alive: bool = False  # this request got no answer, but others did
+    is_connection_alive: bool = False  # this request got no answer, but that is no reason to drop the connection
 
     @property
     def is_transient(self) -> bool:

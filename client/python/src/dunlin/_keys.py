@@ -225,10 +225,10 @@ class Keys:
                     return each
         return None
 
-    def _urgent(self) -> Self:
-        """A copy of this handle whose requests do not wait behind the client's other requests."""
+    def _urgent(self, is_urgent: bool = True) -> Self:
+        """A copy of this handle for locks. Its requests do not wait behind the client's other requests, and go on if the client is closed."""
         other = copy.copy(self)
-        other._is_urgent = True
+        other._is_urgent = is_urgent
         return other
 
     async def _kept_expiry_ms(self, read: Read) -> int:

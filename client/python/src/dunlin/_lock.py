@@ -173,7 +173,8 @@ class AsyncLock:
         return self._lost(f"it was not renewed in time{why}")
 
     def _hurried(self) -> Keys:
-        return self._keys.using(timeout=max(0.001, min(self.time_left() / 3, self._keys._timeout)))
+        keys = self._keys._urgent(not self._keys._nodes.closed.is_set())  # a closed client releases locks, but renews none
+        return keys.using(timeout=max(0.001, min(self.time_left() / 3, self._keys._timeout)))
 
     async def _take_token(self, keys: Keys) -> bytes:
         """After a failed write the value tells whose the lock is: a failed condition may be due to an earlier renewal."""

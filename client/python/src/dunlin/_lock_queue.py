@@ -57,6 +57,7 @@ class LockQueue:
     async def leave(self) -> None:
         if not self._has_joined:
             return
+        self._keys = self._keys._urgent()
         with suppress(DunlinError):  # the next waiter drops the id
             await self._keys.delete(self._waiter_prefix + self._id)
             await self._read()

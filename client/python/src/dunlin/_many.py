@@ -19,7 +19,7 @@ Response = TypeVar("Response", bound=Message)
 
 _GETS_PER_BATCH = 1000
 _PUTS_PER_BATCH = 250  # fewer, so that a busy node finishes them within one attempt
-_BATCH_BYTES = 1 << 20
+_BATCH_BYTES = 512 << 10  # nginx accepts requests of up to 1 MiB by default
 
 
 async def send_many(

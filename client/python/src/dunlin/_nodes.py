@@ -55,11 +55,12 @@ class Nodes:
         return self.endpoints[(self.endpoints.index(endpoint) + 1) % len(self.endpoints)]
 
     @contextmanager
-    def use(self, endpoint: str) -> Iterator[Connection]:
-        """Raises NotApplied if the client is closed before a call starts."""
+    def use(self, endpoint: str, *, even_if_closed: bool = False) -> Iterator[Connection]:
+        """Raises NotApplied if the client is closed before a call starts. With `even_if_closed`, a closed client connects for this one use."""
         _fork.check_usable()
         with self._mutex:
-            self._check_open()
+            if not even_if_closed:
+                self._check_open()
             connection = self._current.get(endpoint) or self._connect(endpoint)
         try:
             yield connection
@@ -103,6 +104,8 @@ class Nodes:
         def new_channel() -> grpc.Channel:
             return grpc.secure_channel(endpoint, credentials, options) if credentials else grpc.insecure_channel(endpoint, options)
 
-        connection = self._current[endpoint] = Connection(self.runtime, new_channel, endpoint, self.metadata, self._unary_only)
+        connection = Connection(self.runtime, new_channel, endpoint, self.metadata, self._unary_only or self.closed.is_set())
+        if not self.closed.is_set():
+            self._current[endpoint] = connection
         self._open.add(connection)
         return connection

@@ -65,8 +65,10 @@ class Attempts(Generic[T]):
         write: Message | None = None,
         session: Session | None = None,
         slots: Semaphore | None = None,
+        outlives_client: bool = False,
     ) -> None:
         self._slots = slots
+        self._outlives_client = outlives_client
         self._endpoint = self._first = ""  # of the current attempt and of the first one
         self._nodes = nodes
         self._send = send
@@ -110,7 +112,7 @@ class Attempts(Generic[T]):
                 self._attempt_time = min(2 * self._attempt_time, _MAX_ATTEMPT_TIME)
             if time.monotonic() + wait + self._least_time >= self._deadline:
                 raise self._most_telling()
-            await self._nodes.closed.wait(wait)
+            await (self._nodes.runtime.sleep(wait) if self._outlives_client else self._nodes.closed.wait(wait))
         self._nodes.preferred = self._endpoint
         return result
 
@@ -121,11 +123,15 @@ class Attempts(Generic[T]):
         try:
             if not self._first:
                 self._endpoint = self._first = self._nodes.preferred
-            with self._nodes.use(self._endpoint) as connection:
+            with self._nodes.use(self._endpoint, even_if_closed=self._outlives_client) as connection:
                 result = await self._send(connection, self._time)
             if isinstance(result, Failure) and not (result.is_answer or result.is_connection_alive):
                 self._nodes.drop(self._endpoint, connection)
             return result
+        except NotApplied as error:  # the client was closed before the call started
+            if self._outlives_client:
+                return Failure(error)
+            raise
         finally:
             if self._slots:
                 self._slots.release()
@@ -161,7 +167,7 @@ async def call(
     session: Session | None = None,
     is_urgent: bool = False,
 ) -> M:
-    """Sends a request that has one answer. An urgent one does not wait behind the client's other requests."""
+    """Sends a request that has one answer. An urgent one does not wait behind the client's other requests, and goes on if the client is closed."""
     # gRPC itself would reject it at the node, which looks like a broken connection.
     if (size := request.ByteSize()) > _MAX_REQUEST_BYTES:
         raise NotApplied(Code.INVALID_ARGUMENT, f"the request has {size} bytes; the limit is 4 MiB for a value and 4 KiB for a key")
@@ -175,5 +181,5 @@ async def call(
         return result
 
     slots = None if is_urgent else nodes.large_slots if size > LARGE_BYTES else nodes.small_slots
-    attempts: Attempts[M] = Attempts(nodes, send, timeout, request if is_write else None, session, slots)
+    attempts: Attempts[M] = Attempts(nodes, send, timeout, request if is_write else None, session, slots, outlives_client=is_urgent)
     return await attempts.run()

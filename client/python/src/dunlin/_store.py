@@ -1,6 +1,7 @@
 """For programs that build requests from their own generated `kv.v1` code."""
 
 import importlib
+import sys
 import time
 from collections.abc import Generator, Iterable
 from typing import Any
@@ -67,7 +68,7 @@ class Store:
                 if error.code() not in (Code.UNAVAILABLE, Code.CANCELLED) or (failure.is_answer and not request.token):
                     raise failure.error from None
             finally:
-                if _fork.is_usable():
+                if _fork.is_usable() and not sys.is_finalizing():  # otherwise a stopped thread may hold the mutex of the call
                     updates.cancel()
             time.sleep(0.5)
 

@@ -1,5 +1,6 @@
 """One Watch call. gRPC cannot read a stream with a timeout, so a thread reads one message ahead."""
 
+import sys
 import threading
 import weakref
 from collections import deque
@@ -37,7 +38,8 @@ class WatchStream:
         return item if isinstance(item, Failure) else _wire.WatchResponse.FromString(item)
 
     def cancel(self) -> None:
-        if call := self._call():
+        # When the interpreter exits, it stops the reading thread, which may hold the mutex that cancelling needs.
+        if not sys.is_finalizing() and (call := self._call()):
             call.cancel()
             self._taken.release()
 
