@@ -171,6 +171,9 @@ TEST_P(Requests, ADeltaTellsOfThem) {
 }
 
 TEST_P(Requests, ACopyTellsOfThemAndIsOfferedOnlyInFormat3) {
+  // A replica copies only once it has checked that no object is ahead of its clock.
+  for (ReplicaOnDisk* at : {&a_, &b_})
+    at->change([&](Transaction& tx) { EXPECT_TRUE(at->strip_contexts(tx, 10).ok()); });
   const Delta delta = write(a_, "first", kId, kName);
   Group group;
   add_write(group, delta);
