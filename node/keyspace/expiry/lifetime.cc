@@ -51,6 +51,23 @@ void add_passed(Lifetime& life, Hlc since, Hlc end, const Lifetime::Deadline& de
   if (!life.since.has_value()) life.passed = deadline;
 }
 
+// Adds the former deadline of a record that is not running. Among such deadlines, too, the longest
+// that covers a write wins.
+void add_former(Lifetime& life, const TtlRecord& record, std::span<const TtlRecord> all,
+                std::int64_t now_ms) {
+  const Lifetime::Deadline former = deadline_in(record, former_deadline(record, all));
+  if (former.ms == 0) return;
+  if (former.ms > now_ms) {
+    if (!life.since.has_value() && former.ms > life.deadline.ms) life.deadline = former;
+    return;
+  }
+  Hlc end = former.end();
+  for (const TtlRecord& other : all)
+    if (former_deadline(other, all) > now_ms) end = std::min(end, other.since);
+  if (end > record.since)
+    add_passed(life, record.since, end, end == former.end() ? former : Lifetime::Deadline{});
+}
+
 }  // namespace
 
 Hlc Lifetime::Deadline::end() const {
@@ -78,16 +95,13 @@ Lifetime lifetime_at(std::span<const TtlRecord> records, std::int64_t now_ms) {
   for (const TtlRecord& record : records) {
     if (is_running(record, now_ms) || is_overridden(record, records)) continue;
     if (record.kind == TtlRecord::Kind::kExpired) add_passed(life, record.since, record.end, {});
-    for (const std::int64_t ms : {record.deadline_ms, former_deadline(record, records)}) {
-      if (ms == 0) continue;
-      const Lifetime::Deadline deadline = deadline_in(record, ms);
+    if (record.deadline_ms != 0) {
+      const Lifetime::Deadline deadline = deadline_in(record, record.deadline_ms);
       Hlc end = deadline.end();
       if (KV_PLANTED(kLateWriteExpires)) end = std::max(end, hlc_from_wall(WallMs{now_ms}));
-      if (ms <= now_ms)
-        add_passed(life, record.since, end, deadline);
-      else if (!life.since.has_value() && ms > life.deadline.ms)
-        life.deadline = deadline;
+      add_passed(life, record.since, end, deadline);
     }
+    add_former(life, record, records, now_ms);
   }
   return life;
 }

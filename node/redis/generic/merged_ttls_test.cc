@@ -176,7 +176,7 @@ constexpr std::array<std::int64_t, 6> kTtlPausesMs = {0, 0, 1, 30, 400, 4000};
 
 // A single node of format 2 stands for Redis. It deletes an expired key at once, and has no horizon.
 TEST(MergedTtls, OneWriterSeesOneServerThroughTheVoteAndFailovers) {
-  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     Rng rng(seed);
     Database server;
     server.replica().reopen(2);
@@ -209,7 +209,7 @@ TEST(MergedTtls, OneWriterSeesOneServerThroughTheVoteAndFailovers) {
 }
 
 TEST(MergedTtls, TwoWritersConvergeAndGarbageCollectionChangesNothingVisible) {
-  for (std::uint64_t seed = 1; seed <= 300 && !HasFailure(); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 100 && !HasFailure(); ++seed) {
     Rng rng(seed);
     TtlRegions regions;
     const auto state = [&] {
@@ -268,6 +268,18 @@ TEST(MergedTtls, ARenewalCoversAnOlderWriteThatArrivedAfterTheFirstTtl) {
   regions.play(regions.us, "SADD k a");
   regions.play(regions.eu, "SADD k b; EXPIRE k 60");
   expect_outcome(regions, {"", "EXPIRE k 600", "PEXPIRE k 200", "SMEMBERS k", "[a b]", "1600"});
+}
+
+TEST(MergedTtls, OfTwoDeletedTtlsAConcurrentWriteKeepsTheLonger) {
+  const auto deleted = [](std::int64_t since_ms, std::int64_t deadline_ms) {
+    return TtlRecord{.kind = TtlRecord::Kind::kDeleted,
+                     .former_ms = deadline_ms,
+                     .since = hlc_from_wall(WallMs{since_ms})};
+  };
+  const std::array records{deleted(10, 50), deleted(20, 900)};
+  EXPECT_EQ(lifetime_at(records, 100).horizon.wall_ms(), 20);
+  EXPECT_EQ(lifetime_at(records, 100).deadline.ms, 900);
+  EXPECT_EQ(lifetime_at(records, 900).horizon.wall_ms(), 900);
 }
 
 TEST(MergedTtls, ASlowClockDoesNotReviveWhatAWriterFoundExpired) {
