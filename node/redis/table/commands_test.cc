@@ -253,21 +253,24 @@ TEST(Keys, ATimeIsKeptOrChangedAsTheCommandSays) {
 TEST(Keys, ATimeOfAnEarlierVersionCountsForWhateverThereIs) {
   const storage::Leaf time{{"e"}, PolicyKind::kRegister, ""};
   const storage::Leaf string{{"v"}, PolicyKind::kRegister, ""};
-  for (const char* value : {"SET k v", "INCR k", "HSET k f 1"}) {
-    Database db;
-    db.run(value);
-    db.run("SET other v");
-    db.write(time, "1005000");
-    EXPECT_EQ(db.run("PTTL k"), "5000") << value;
-    if (db.run("TYPE k") == "string") db.write(string, "5");  // APPEND
-    EXPECT_EQ(db.run("PTTL k"), "5000") << value;
-    db.set_wall(1'005'000);
-    EXPECT_EQ(db.run("EXISTS k"), "0") << value;
-    db.keep_up();
-    db.set_wall(db.wall().ms + 1);  // the reset of a sum outlasts its millisecond
-    db.keep_up();
-    EXPECT_EQ(db.stored_objects(), 1U) << value;
-  }
+  for (const std::uint32_t format : {2U, kLatestFormat})
+    for (const char* value : {"SET k v", "INCR k", "HSET k f 1"}) {
+      Database db;
+      db.replica().reopen(1);
+      db.run(value);
+      db.run("SET other v");
+      db.write(time, "1005000");
+      db.replica().reopen(format);
+      EXPECT_EQ(db.run("PTTL k"), "5000") << value;
+      if (db.run("TYPE k") == "string") db.write(string, "5");  // APPEND
+      EXPECT_EQ(db.run("PTTL k"), "5000") << value;
+      db.set_wall(1'005'000);
+      EXPECT_EQ(db.run("EXISTS k"), "0") << value;
+      db.keep_up();
+      db.set_wall(db.wall().ms + 1);  // the reset of a sum outlasts its millisecond
+      db.keep_up();
+      EXPECT_EQ(db.stored_objects(), 1U) << value;
+    }
 }
 
 // Earlier versions read the same number there.
