@@ -308,8 +308,17 @@ class SharedStream(Scenario):
 
     def test_writes_to_a_paused_node_move_on_and_count_once(self) -> None:
         relays = self.each(lambda client: self.through_relay(client, "n2", "n3"))
+
+        def add(client: Driver) -> None:
+            addition = {"bucket": "counter", "amount": "1"}
+            if client.name == "cpp":  # Client::create gives one node the whole timeout, and leaves the retry to its caller
+                addition["request_id"] = "order-18"
+                errors = client.errors_of("add", own_keys("paused", client), **addition, **SHORT)
+                self.assertTrue(any(error and error["unknown"] for error in errors))
+            client.all_succeed("add", own_keys("paused", client), **addition, timeout_ms=14_000)
+
         with self.cluster.paused("n1"):
-            self.each(lambda client: client.all_succeed("add", own_keys("paused", client), bucket="counter", amount="1", timeout_ms=14_000))
+            self.each(add)
         self.each(lambda client: self.assertTrue(b"paused:" in relays[client].streamed))
         self.await_counts("paused", 1)
 
