@@ -30,7 +30,7 @@ SECTIONS = {
     "Security": "access_|users|login_|tls|certificate_|connections",
     "Replication": "peer_|anti_entropy_|scrub_|replicas_|markers|.*dot_log_|rolled_back_|staged_repair_|waiting_command_",
     "Memory and disk": "disk_|.*memory_|.*key_cache_",
-    "Requests": "request|pending_|queued_|reads_|merges_|strict_",
+    "Requests": "request|pending_|queued_|reads_|merges_|shared_stream|strict_",
     "The node": "",
 }
 # By the ending of a constant's name, from the largest unit to the smallest.
