@@ -17,11 +17,12 @@ class Examples : public testing::Test {
   // In a copy, so that nothing is left among the sources.
   Examples() {
     const std::filesystem::path source = from_environment("KV_SOURCE_DIR");
-    for (const char* folder :
-         {"examples/node", "node", "node/tools", "node/src", "node/src/lock"}) {
+    for (const char* folder : {"examples/node", "node", "node/tools"}) {
       std::filesystem::create_directories(copy_.path() / "client" / folder);
       std::filesystem::copy(source / "client" / folder, copy_.path() / "client" / folder);
     }
+    std::filesystem::copy(source / "client/node/src", copy_.path() / "client/node/src",
+                          std::filesystem::copy_options::recursive);
   }
 
   // The command on the language's page that begins with `program`.
