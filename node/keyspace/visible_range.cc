@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "node/keyspace/key_view.h"
 #include "node/keyspace/layout/field_layout.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/keyspace/layout/segment_layout.h"
@@ -32,8 +33,19 @@ class RangeAnswer {
     if (!ttls.ok()) return ttls.status();
     // Before format 3, only the coordinator decides whether a key has expired.
     const WallMs at = has_ttl_records(keyspace_.replica()) ? now_ : WallMs{};
-    const auto life = keyspace_.key_expiry().lifetime(view_, prefix, *ttls, at);
+    auto life = keyspace_.key_expiry().lifetime(view_, prefix, *ttls, at);
     if (!life.ok()) return life.status();
+    if (life->has_ended()) {
+      storage::Bucket database{PolicyKind::kRedis, std::string(storage::bucket_of(leaf))};
+      database.is_single_partition = !layout::is_in_sharded_database(leaf);
+      KeyView key(keyspace_, view_, now_, database, storage::collection_of(leaf));
+      // A key that has expired as a whole is returned as it last was, so that deletes can find it.
+      if (key.is_expired()) {
+        life->deadline = life->passed;
+        life->horizon = lifetime_at(ttls->records, life->passed.ms - 1).horizon;
+      }
+      if (!key.status().ok()) return key.status();
+    }
     if (life->hides_versions() || life->deadline.ms != 0) lifetimes_.emplace(prefix, *life);
     return absl::OkStatus();
   }
@@ -151,6 +163,22 @@ class RangeAnswer {
     return absl::OkStatus();
   }
 
+  // Removes the expiry of each key of which only TTL records are left, since no client could delete
+  // it. The items are all that is stored before the storage key `end`, which is empty for "no bound".
+  void drop_lone_expiries(std::vector<Item>& items, std::string_view end) const {
+    for (auto item = items.begin(); item != items.end(); ++item) {
+      if (!layout::is_expiry(item->key) ||
+          lifetime_of(item->key).deadline.leaf != layout::kTtlField)
+        continue;
+      const std::string key_end = layout::siblings_of(item->key).end;
+      if (!end.empty() && end < key_end) continue;
+      const auto next = std::find_if(item + 1, items.end(), [&](const Item& each) {
+        return each.key >= key_end || std::ranges::any_of(each.object.versions, is_value);
+      });
+      if (next == items.end() || next->key >= key_end) item->object.versions.clear();
+    }
+  }
+
  private:
   const Lifetime& lifetime_of(std::string_view leaf) const {
     static constexpr Lifetime kPermanent{};
@@ -233,7 +261,10 @@ absl::Status read_visible_range(const Keyspace& keyspace, const storage::View& v
   if (status.ok()) status = answer.normalize(items);
   if (status.ok()) status = answer.normalize_field_expiries(items);
   if (status.ok()) status = answer.name_early_segments(items, named);
-  return status.ok() ? answer.fold_segments(max_bytes, items, more) : status;
+  if (status.ok()) status = answer.fold_segments(max_bytes, items, more);
+  if (status.ok() && !items.empty())
+    answer.drop_lone_expiries(items, more ? std::string_view(items.back().key) : end);
+  return status;
 }
 
 }  // namespace kv

@@ -1,11 +1,11 @@
 // A replica's answers to gets and scans, in the form that coordinators of all releases expect.
 //
 // Objects of other buckets are returned as they are stored. The leaves of a Redis key are changed:
-//   - Versions that are deleted, or have expired by `now`, are removed, as KeyView removes them.
+//   - Deleted versions are removed, and so are those of a living key that have expired by `now`.
 //   - Leaf `e` holds the key's expiry, wherever that is stored.
 //   - The leaves `D`, `E` and `T` have no versions.
-// So no replica may store these items. Expired fields are included, and before format 3 expired keys
-// too. The coordinator drops them (node/coordinator/scans/scan_visible.h).
+// So no replica may store these items. Expired fields, and keys that have expired as a whole, are
+// included. The coordinator drops them (node/coordinator/scans/scan_visible.h).
 #pragma once
 
 #include <cstddef>

@@ -57,6 +57,7 @@ class TtlRegions {
           deadline = layout::expiry_ms(version.value.value_or("")) / 1000;
         else
           exists |= is_value(version);
+    exists &= deadline < 0 || 1000 * deadline > eu.wall().ms;
     return absl::StrCat(exists ? deadline : -2);
   }
   // Lets all TTLs pass, deletes what has none, and returns the number of objects that stay stored.
@@ -280,6 +281,17 @@ TEST(MergedTtls, OfTwoDeletedTtlsAConcurrentWriteKeepsTheLonger) {
   EXPECT_EQ(lifetime_at(records, 100).horizon.wall_ms(), 20);
   EXPECT_EQ(lifetime_at(records, 100).deadline.ms, 900);
   EXPECT_EQ(lifetime_at(records, 900).horizon.wall_ms(), 900);
+}
+
+TEST(MergedTtls, AScanForDeletesFindsAnExpiredKeyButNoDeletedOne) {
+  TtlRegions regions;
+  regions.play(regions.eu,
+               "INCR deleted; EXPIRE deleted 600; DEL deleted; SADD k a; EXPIRE k 1; 2");
+  std::string keys;
+  for (const Item& item : regions.eu.items_shown())
+    for (const Version& version : item.object.versions)
+      if (is_value(version)) absl::StrAppend(&keys, storage::collection_of(item.key), " ");
+  EXPECT_EQ(keys, "k k ") << "its expiry and its member";
 }
 
 TEST(MergedTtls, ASlowClockDoesNotReviveWhatAWriterFoundExpired) {
