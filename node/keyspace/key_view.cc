@@ -187,14 +187,14 @@ bool KeyView::has_late_writes() {
 }
 
 bool KeyView::visit_timestamps(absl::FunctionRef<bool(Hlc)> visit) {
-  constexpr std::size_t kMostLeaves = 1024;
-  constexpr std::size_t kMostBytes = 1 << 20;
+  constexpr std::size_t kMostVisitedLeaves = 1024;
+  constexpr std::size_t kMostVisitedBytes = 1 << 20;
   std::size_t leaves = 0;
   std::size_t bytes = 0;
   bool goes_on = true;
   const char from = layout::kExpiryField + 1;
   visit_records_except_segments({&from, 1}, [&](std::string_view leaf, std::string_view record) {
-    goes_on = ++leaves <= kMostLeaves && bytes <= kMostBytes;
+    goes_on = ++leaves <= kMostVisitedLeaves && bytes <= kMostVisitedBytes;
     bytes += record.size();
     const PolicyKind kind = layout::policy_named(leaf);
     if (const auto plain = storage::read_plain(record); plain.has_value() && hidden().seen.empty())
