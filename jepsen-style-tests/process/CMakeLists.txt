@@ -66,6 +66,8 @@ foreach(script IN ITEMS
   kv_register_test(e2e_${name}_test)
   set_property(TEST e2e_${name}_test APPEND PROPERTY LABELS e2e)
 endforeach()
+# This test keeps all cores busy. Beside other tests, its nodes can lose their peer connections.
+set_property(TEST e2e_large_replies_test PROPERTY RUN_SERIAL TRUE)
 # The stage "partitions" of scripts/test runs this test and e2e_partition_test.
 add_test(NAME e2e_partition_proxy_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/cluster_script/partition_proxy_test.py")
 kv_register_test(e2e_partition_proxy_test)
