@@ -15,6 +15,7 @@ using Words = std::vector<std::string>;
 
 // Options, in this order.
 constexpr char kSinglePartition[] = "in a whole database";
+constexpr char kInSlots[] = "in slots";
 constexpr char kToDisk[] = "to the disk";
 constexpr char kWithGrant[] = "with a grant";  // the grant
 constexpr char kPiece[] = "piece";             // the previous piece; "more" or "last"
@@ -120,7 +121,10 @@ void decode_options(CommandRequest& request) {
     if (is_next) at += count;
     return is_next;
   };
-  request.is_single_partition = skips(kSinglePartition, 1);
+  if (skips(kSinglePartition, 1))
+    request.layout = BucketLayout::kSingle;
+  else if (skips(kInSlots, 1))
+    request.layout = BucketLayout::kSlots;
   if (skips(kToDisk, 1)) request.durability = Durability::kDisk;
   if (at + 1 < words.size() && !words[at + 1].empty() && skips(kWithGrant, 2))
     request.grant = std::move(words[at - 1]);
@@ -168,7 +172,8 @@ CommandRequest as_command(const ProgressQuery& message) {
 void encode_options(const CommandRequest& request,
                     absl::FunctionRef<void(const std::string&)> add) {
   static const std::string in_whole = kSinglePartition;  // most commands have it
-  if (request.is_single_partition) add(in_whole);
+  if (request.is_single_partition()) add(in_whole);
+  if (request.layout == BucketLayout::kSlots) add(kInSlots);
   if (request.durability == Durability::kDisk) add(kToDisk);
   if (!request.grant.empty()) {
     add(kWithGrant);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "node/base/placement.h"
 #include "node/base/types.h"
 #include "node/causality/clock.h"
 #include "node/causality/token_codec.h"
@@ -398,7 +399,7 @@ struct CommandRequest : RequestHeader {
   std::vector<std::string> args{};
   Level level = Level::kOne;  // as in ClientCommand, like the next five
   Clock after{};
-  bool is_single_partition = false;
+  BucketLayout layout = BucketLayout::kHashed;
   std::string grant{};
   bool is_patient = false;
   Durability durability = Durability::kOs;
@@ -407,6 +408,8 @@ struct CommandRequest : RequestHeader {
   std::uint64_t follows = 0;   // the request after which it is to be executed; 0: none
   std::optional<Piece> piece{};
   Payer payer{};
+
+  bool is_single_partition() const { return layout == BucketLayout::kSingle; }
   bool operator==(const CommandRequest&) const = default;
 };
 

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "node/base/placement.h"
 #include "node/base/time.h"
 #include "node/messages/message.h"
 #include "node/messages/redis_reply.h"
@@ -67,9 +68,9 @@ struct ClientCommand {
   // How many replicas must have what it writes before it is answered.
   Level level = Level::kOne;
   Clock after{};  // dots of the partition that are to be there before it is executed
-  bool is_single_partition = false;  // the database: storage::Bucket
-  std::string grant{};               // which keys it may use; empty: all
-  bool is_strict = false;            // the database is a bucket of policy strict
+  BucketLayout layout = BucketLayout::kHashed;  // of the database
+  std::string grant{};                          // which keys it may use; empty: all
+  bool is_strict = false;                       // the database is a bucket of policy strict
   // Commands with the same one take effect in the order in which they came; 0: none. It hands over
   // only so many as may be under way.
   std::uint64_t connection = 0;
@@ -88,6 +89,8 @@ struct ClientCommand {
   // reply names a write if it made one there.
   bool is_trial = false;
   Payer payer{};
+
+  bool is_single_partition() const { return layout == BucketLayout::kSingle; }
 };
 
 // What Redis clients and the node itself ask for besides commands. A ClientCommandReply answers.

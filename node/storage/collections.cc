@@ -1,7 +1,9 @@
 #include "node/storage/collections.h"
 
 #include "node/base/check.h"
+#include "node/base/hash.h"
 #include "node/base/limits.h"
+#include "proto/shared/hash_slot.h"
 
 namespace kv::storage {
 namespace {
@@ -49,8 +51,18 @@ std::optional<char> take_component(std::string_view& rest, std::string* componen
   const std::size_t zero = storage_key.find(kZero, 1);
   if (zero == std::string_view::npos) return std::nullopt;
   std::string_view rest = storage_key.substr(zero + 1);
+  if (rest.starts_with(kSlotted)) rest.remove_prefix(kSlotted.size());
   if (take_component(rest, user_key) != kNext) return std::nullopt;
   return rest;
+}
+
+std::string_view marker_of(BucketLayout layout) {
+  if (layout == BucketLayout::kHashed) return "";
+  return layout == BucketLayout::kSingle ? kWhole : kSlotted;
+}
+
+KeyPlacement in_slot_of(std::string_view user_key) {
+  return {hash_slot(user_key == kEmptyUserKey ? "" : user_key), true};
 }
 
 std::string start_of(const Bucket& bucket, std::size_t more_bytes = 0) {
@@ -58,13 +70,8 @@ std::string start_of(const Bucket& bucket, std::size_t more_bytes = 0) {
   out.reserve(2 + bucket.name.size() + kWhole.size() + more_bytes);
   out.push_back(static_cast<char>(bucket.policy));
   out.append(bucket.name).push_back(kZero);
-  if (bucket.is_single_partition) out.append(kWhole);
+  out.append(marker_of(bucket.layout));
   return out;
-}
-
-// As its client knows it.
-void show(PolicyKind policy, std::string& user_key) {
-  if (is_tagged_map(policy) && user_key.starts_with(kWhole)) user_key.erase(0, kWhole.size());
 }
 
 bool is_size(std::size_t bytes, std::size_t limit) { return bytes >= 1 && bytes <= limit; }
@@ -96,7 +103,7 @@ bool read_leaf(std::string_view storage_key, Leaf* leaf) {
   if (zero == std::string_view::npos) return false;
   const PolicyKind policy{storage_key.front()};
   std::string_view rest = storage_key.substr(zero + 1);
-  if (is_tagged_map(policy) && rest.starts_with(kWhole)) rest.remove_prefix(kWhole.size());
+  rest.remove_prefix(marker_of(layout_of(storage_key)).size());
   std::size_t size = 0;
   if (take_component(rest, nullptr, &size) != kNext || !is_size(size, kMaxKeyBytes)) return false;
   if (has_paths(policy)) return read_leaf_in_map(rest, leaf);
@@ -178,7 +185,7 @@ std::string collection_of(std::string_view storage_key) {
   std::string user_key;
   const bool is_valid = after_user_key(storage_key, &user_key).has_value();
   KV_CHECK(is_valid, "what is stored was checked");
-  show(PolicyKind{storage_key.front()}, user_key);
+  if (layout_of(storage_key) == BucketLayout::kSingle) user_key.erase(0, kWhole.size());
   return user_key;
 }
 
@@ -197,17 +204,29 @@ KeyRange keys_of(const Bucket& bucket, std::string_view user_key) {
   return {from, next_key(from)};
 }
 
-std::string placement_of(std::string_view storage_key) {
+BucketLayout layout_of(std::string_view storage_key) {
+  if (!is_tagged_map(PolicyKind{storage_key.front()})) return BucketLayout::kHashed;
+  const std::string_view rest = user_key_of(storage_key);
+  if (rest.starts_with(kWhole)) return BucketLayout::kSingle;
+  return rest.starts_with(kSlotted) ? BucketLayout::kSlots : BucketLayout::kHashed;
+}
+
+KeyPlacement placement_of(std::string_view storage_key) {
+  if (layout_of(storage_key) == BucketLayout::kSlots) return in_slot_of(collection_of(storage_key));
   const std::string_view prefix = collection_prefix(storage_key);
-  if (!is_tagged_map(PolicyKind{storage_key.front()})) return std::string(prefix);
-  const std::size_t user_key = prefix.find(kZero);  // after the bucket
-  const std::size_t open = prefix.find('{', user_key);
-  const std::size_t close = prefix.find('}', open);
-  if (open == std::string_view::npos || close == std::string_view::npos || close == open + 1)
-    return std::string(prefix);
-  std::string placement(prefix.substr(0, user_key + 1));
-  placement.append(prefix.substr(open + 1, close - open - 1));
-  return placement.append(prefix.substr(prefix.size() - 2));  // where a user key ends
+  if (!is_tagged_map(PolicyKind{storage_key.front()})) return {stable_hash(prefix)};
+  const std::string_view user_key = user_key_of(prefix);
+  const std::string_view tag = hash_tag(user_key);
+  if (tag.size() == user_key.size()) return {stable_hash(prefix)};
+  // The tag is hashed like a user key of that name.
+  std::string hashed(prefix.substr(0, prefix.size() - user_key.size()));
+  return {stable_hash(hashed.append(tag).append(prefix.substr(prefix.size() - 2)))};
+}
+
+KeyPlacement placement_of(const Bucket& bucket, std::string_view user_key) {
+  if (bucket.layout == BucketLayout::kSlots) return in_slot_of(user_key);
+  return placement_of(is_collection(bucket.policy) ? prefix_of(bucket, user_key)
+                                                   : storage_key(bucket, user_key));
 }
 
 [[gnu::flatten]] std::string_view collection_prefix(std::string_view storage_key) {

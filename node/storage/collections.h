@@ -4,7 +4,7 @@
 //
 //   set  policy 't', bucket, 0, user key, 0 1, element
 //   map  policy 'm', bucket, 0, user key, 0 1, field, (0 1, field)..., 0 0, policy of the leaf, element (of a set leaf only)
-//   tagged map  the same with policy 'd'. In a single-partition bucket, kWhole comes before each user key
+//   tagged map  the same with policy 'd'. A marker before each user key tells the bucket's layout: kWhole, kSlotted or none
 //
 // In a user key or field followed by a separator a zero byte stands as 0 255, so that byte order is the order of user keys and
 // paths, and everything below a path is one range.
@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/base/placement.h"
 #include "node/storage/keys.h"
 
 namespace kv::storage {
@@ -82,13 +83,24 @@ KeyRange keys_of(const Bucket& bucket, std::string_view user_key);
 // What the storage keys of all that a collection holds begin with; of another bucket's key, all of it.
 std::string_view collection_prefix(std::string_view storage_key);
 
-// Returns the bytes that determine a storage key's partition. They are equal for all leaves of a
-// collection, and for all tagged maps of a bucket with the same *hash tag*: the text in braces, as in
-// {user:1}:name and {user:1}:visits.
-std::string placement_of(std::string_view storage_key);
+// Returns the layout of the bucket that a storage key was made for.
+BucketLayout layout_of(std::string_view storage_key);
+
+// Returns what determines the partition of a storage key, or of a collection's prefix. It is equal for
+// all leaves of a collection, and for all tagged maps of a bucket with the same *hash tag*: the text in
+// braces, as in {user:1}:name and {user:1}:visits.
+KeyPlacement placement_of(std::string_view storage_key);
+// The same for a user key.
+KeyPlacement placement_of(const Bucket& bucket, std::string_view user_key);
 
 // The hash tag that begins every key of a single-partition bucket, and no other key. So even nodes that
 // do not know of such buckets place all their keys in one partition.
 constexpr std::string_view kWhole("{\1}");
+// Precedes every user key of a bucket with slots. No escaped user key begins with these bytes, so such
+// a bucket takes any key.
+constexpr std::string_view kSlotted("\0\2", 2);
+
+// A user key cannot be empty, so this one stands for the empty name. It has the slot of the empty name.
+constexpr std::string_view kEmptyUserKey("\0\1\0empty", 8);
 
 }  // namespace kv::storage

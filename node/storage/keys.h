@@ -30,6 +30,7 @@
 #include <string_view>
 #include <utility>
 
+#include "node/base/placement.h"
 #include "node/base/time.h"
 #include "node/base/types.h"
 #include "node/causality/dot.h"
@@ -43,10 +44,12 @@ struct Bucket {
   std::string name;
   // Of values that are put without one of their own; 0: they do not expire.
   std::int64_t ttl_ms = 0;
-  std::string merge{};               // of policy custom: the source of its merge function
-  std::uint32_t n = 0;               // replicas of each of its keys; 0: as the cluster's
-  bool is_single_partition = false;  // All keys share one hash tag (collections.h).
-  bool rejects_counters = false;     // of policy map with a TTL: they would not expire
+  std::string merge{};  // of policy custom: the source of its merge function
+  std::uint32_t n = 0;  // replicas of each of its keys; 0: as the cluster's
+  BucketLayout layout = BucketLayout::kHashed;
+  bool rejects_counters = false;  // of policy map with a TTL: they would not expire
+
+  bool is_single_partition() const { return layout == BucketLayout::kSingle; }
   bool operator==(const Bucket&) const = default;
 };
 

@@ -158,6 +158,8 @@ struct Bucket {
   std::string eviction{};       // empty: noeviction
   // Of policy map with a TTL: it takes counter fields, which never expire. Otherwise it rejects them.
   bool lasting_counters = false;
+  // Of policy redis: its keys are divided by the hash slots of Redis Cluster. Excludes `spread`.
+  bool slots = false;
 
   friend bool operator==(const Bucket&, const Bucket&) = default;
 };
