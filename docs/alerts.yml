@@ -155,6 +155,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left. Below 64 MiB it rejects new values."
 
+      - alert: DunlinWriteStalls
+        expr: rate(dunlin_write_stall_seconds_total[5m]) > 0.05
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "RocksDB on {{ $labels.instance }} delays writes {{ $value | humanizePercentage }} of the time. Write less, or give it a faster disk or more CPU."
+
       - alert: DunlinCertificateExpires
         expr: dunlin_certificate_expires_seconds < 14 * 86400
         labels:

@@ -28,6 +28,7 @@
 #include "node/runtime/lua51/script_log.h"
 #include "node/runtime/memory/budget.h"
 #include "node/runtime/rocksdb/machine_memory.h"
+#include "node/runtime/rocksdb/stall_log.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/pause_detector.h"
 #include "node/runtime/shard/shard.h"
@@ -121,6 +122,7 @@ struct Server::Impl {
   Ticker ticker;
   DeclaredDatabases declared_databases;
   log::Lasting configuration_troubles;
+  storage::StallLog stall_log;
   ClusterView cluster_view{cluster_sources()};
   Monitoring monitoring{[this](const auto& done) { status_report->collect(done); }, request_meter,
                         cluster_view, storage::usable_memory_bytes()};
@@ -372,7 +374,8 @@ void Server::Impl::make_status_report() {
       .links = [this] { return network->links(); },
       .client_address_of = [this](const auto& id) { return network->addresses().of(id).client; },
       .can_rejoin = [this](const Ring& now) { return member_to_name(options, now) == nullptr; },
-      .disk_format = [this] { return directory.engine().format(); }};
+      .disk_format = [this] { return directory.engine().format(); },
+      .write_stall_ms = [this] { return directory.engine().write_stalls().waited_us / 1000; }};
   if (redis_server != nullptr) {
     parts.redis_address = [this] { return network->redis_address_of(""); };
     parts.redis_commands = [this] { return redis_server->commands(); };
@@ -509,6 +512,7 @@ void Server::Impl::handle_topology(const std::string& document) {
 
 void Server::Impl::tick() {
   scripts::ScriptLog::of_node().tick();
+  stall_log.note(directory.engine().write_stalls(), monotonic_now());
   const std::vector<ClusterView::Peer> peers = network->peers();
   readiness->check_data(
       std::any_of(peers.begin(), peers.end(), [](const auto& peer) { return peer.is_connected; }));

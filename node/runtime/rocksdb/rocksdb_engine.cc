@@ -9,12 +9,14 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <span>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/mutex.h"
 #include "node/runtime/rocksdb/boot_file.h"
@@ -488,6 +490,18 @@ absl::Status RocksdbEngine::room() const {
 void RocksdbEngine::reclaim_space() { impl_->reclaim_space(); }
 
 bool RocksdbEngine::tick() { return impl_->tick(); }
+
+WriteStalls RocksdbEngine::write_stalls() const {
+  using Properties = rocksdb::DB::Properties;
+  WriteStalls stalls;
+  std::map<std::string, std::string> totals;
+  if (std::uint64_t us = 0; impl_->db->GetMapProperty(Properties::kDBStats, &totals) &&
+                            absl::SimpleAtoi(totals["db.user_write_stall_micros"], &us))
+    stalls.waited_us = us;
+  if (std::uint64_t flag = 0; impl_->db->GetIntProperty(Properties::kIsWriteStopped, &flag))
+    stalls.is_stopped = flag != 0;
+  return stalls;
+}
 
 void RocksdbEngine::lend_cache(std::size_t bytes) {
   const std::size_t all = impl_->block_cache_bytes;

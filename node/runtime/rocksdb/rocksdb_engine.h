@@ -52,6 +52,12 @@ struct RocksdbOptions {
   std::function<std::uint64_t()> free_bytes{};
 };
 
+// RocksDB slows commits down, or stops them, while its flushes or compactions are behind.
+struct WriteStalls {
+  std::uint64_t waited_us = 0;  // The total since open(). A wait is added when it ends.
+  bool is_stopped = false;      // No commit can proceed now.
+};
+
 class RocksdbEngine final : public Engine {
  public:
   // FAILED_PRECONDITION: the directory is in use, not ours, or of a later format. PERMISSION_DENIED,
@@ -96,6 +102,9 @@ class RocksdbEngine final : public Engine {
   // Compacts what is dead, if that is due (dead_data.h), and says whether it has. Not while another
   // thread does.
   bool tick();
+
+  // Returns at once, even while commits are stopped.
+  WriteStalls write_stalls() const;
 
   // Keeps the block cache so much smaller than it was at first, and evicts blocks for that.
   void lend_cache(std::size_t bytes);

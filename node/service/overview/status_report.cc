@@ -139,6 +139,7 @@ v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) c
   out.set_cannot_rejoin(parts_.can_rejoin(now) ? 0 : 1);
   out.set_disk_bytes(parts_.engine.disk_bytes());
   out.set_disk_format(parts_.disk_format());
+  out.set_write_stall_ms(parts_.write_stall_ms());
   out.set_disk_free_bytes(free_bytes(parts_.data_dir));
   out.set_memory_bytes(resident_bytes());
   describe_memory(parts_.memory, &out);

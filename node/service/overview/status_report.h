@@ -48,6 +48,7 @@ class StatusReport {
     std::function<std::string(const std::string& id)> client_address_of;
     std::function<bool(const Ring&)> can_rejoin;  // after the loss of its disk
     std::function<std::uint32_t()> disk_format;
+    std::function<std::uint64_t()> write_stall_ms;
     // These are null for a node without a Redis port.
     std::function<std::string()> redis_address{};
     std::function<std::uint64_t()> redis_commands{};
