@@ -13,10 +13,9 @@ namespace {
 // What is hashed of one of its keys, around the key itself.
 v1::LayoutResponse::Bucket placed(const storage::Bucket& bucket, std::uint32_t n) {
   const std::string key = "k";
-  const std::string hashed =
-      storage::is_collection(bucket.policy)
-          ? storage::placement_of(storage::leaves_under(bucket, key, {}).from)
-          : storage::storage_key(bucket, key);
+  const std::string hashed = storage::is_collection(bucket.policy)
+                                 ? storage::prefix_of(bucket, key)
+                                 : storage::storage_key(bucket, key);
   const std::size_t at = storage::storage_key(bucket, "").size();
   v1::LayoutResponse::Bucket out;
   out.set_name(bucket.name);
