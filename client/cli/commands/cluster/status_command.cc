@@ -217,6 +217,7 @@ With -o json one object: nodes[], each with
                        is skewed: it orders no writes in buckets of policy lww
                        until its clock is set
   disk_bytes, memory_bytes, disk_free_bytes (of the data's file system), cpu_ms
+  write_stall_ms       how long RocksDB has delayed writes, in total
   disk_format          of its data directory (see kv cluster upgrade)
   key_cache_bytes, max_key_cache_bytes
                        recently used keys in memory, with their indexes
