@@ -236,6 +236,41 @@ std::string register_named_by(std::string_view from, std::string_view end) {
   return leaf;
 }
 
+// Like Replica::read_range(), but does not read the keys that a flush is known to hide entirely.
+absl::Status read_unflushed(const Keyspace& keyspace, const storage::View& view,
+                            std::string_view from, std::string_view end, std::size_t max_items,
+                            std::size_t max_bytes, std::vector<Item>& items, bool& more) {
+  const Replica& replica = keyspace.replica();
+  const auto pending = keyspace.lazy_deletes().pending_flush(view, from);
+  if (!pending.ok()) return pending.status();
+  const Flush* const flush = *pending;
+  // The context of a hidden object may supersede a version in another replica's answer.
+  const bool needs_contexts = !replica.peers().empty() && replica.contexts().may_be_ahead();
+  if (flush == nullptr || !flush->written.has_value() || needs_contexts || end.empty() ||
+      end > storage::prefix_end(layout::flushed_prefix(flush->lazy_delete.storage_key)))
+    return replica.read_range(view, from, end, max_items, max_bytes, items, more);
+
+  more = false;
+  const auto read_part = [&](std::string_view part_from, std::string_view part_end) {
+    part_from = std::max(part_from, from);
+    part_end = std::min(part_end, end);
+    if (part_from >= part_end) return absl::OkStatus();
+    const std::size_t before = items.size();
+    absl::Status read =
+        replica.read_range(view, part_from, part_end, max_items, max_bytes, items, more);
+    for (std::size_t i = before; i < items.size(); ++i)
+      max_bytes -= std::min(max_bytes, item_bytes(items[i]));
+    return read;
+  };
+  absl::Status status = read_part(from, flush->first);
+  // Ahead of the sweep, only keys that were written after the flush can exist.
+  auto key = flush->written->lower_bound(from);
+  if (key != flush->written->begin()) --key;  // The range may begin within this key.
+  for (; status.ok() && !more && key != flush->written->end() && *key < end; ++key)
+    status = read_part(*key, storage::prefix_end(*key));
+  return status;
+}
+
 }  // namespace
 
 absl::StatusOr<Object> read_visible_object(const Keyspace& keyspace, const storage::View& view,
@@ -253,7 +288,7 @@ absl::Status read_visible_range(const Keyspace& keyspace, const storage::View& v
                                 std::string_view from, std::string_view end, std::size_t max_items,
                                 std::size_t max_bytes, std::vector<Item>& items, bool& more) {
   absl::Status status =
-      keyspace.replica().read_range(view, from, end, max_items, max_bytes, items, more);
+      read_unflushed(keyspace, view, from, end, max_items, max_bytes, items, more);
   if (!status.ok()) return status;
   const std::string named = more ? "" : register_named_by(from, end);
   RangeAnswer answer(keyspace, view, now, from);

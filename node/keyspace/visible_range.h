@@ -25,6 +25,7 @@ absl::StatusOr<Object> read_visible_object(const Keyspace& keyspace, const stora
 
 // Reads a range, with the arguments of Replica::read_range(). A string includes the bytes of its
 // segments, and its Item::dots names them and their base. The segments' own items have no versions.
+// If the range lies within one database, flushed keys may be left out.
 absl::Status read_visible_range(const Keyspace& keyspace, const storage::View& view, WallMs now,
                                 std::string_view from, std::string_view end, std::size_t max_items,
                                 std::size_t max_bytes, std::vector<Item>& items, bool& more);

@@ -55,6 +55,8 @@ ScanChunkReply Snapshots::take(Step& step, NodeIndex from, Partition partition,
                                  FrozenReplica(replica, *source_.engine, step.tx.batch)})
                    .first->second;
   held.keyspace = std::make_unique<Keyspace>(held.frozen.replica());
+  held.keyspace->lazy_deletes().copy_flush_progress(held.frozen.view(),
+                                                    keyspace_of(replica).lazy_deletes());
   return reply;
 }
 

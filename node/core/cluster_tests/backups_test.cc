@@ -5,6 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/core/testing/cluster.h"
+#include "node/redis/table/commands.h"
+#include "node/storage/collections.h"
 #include "node/strict/fence_floor.h"
 
 namespace kv::sim {
@@ -17,7 +19,7 @@ class Backups : public ::testing::Test {
     options.shards = {1, 1, 1, 1};
     options.partitions = 1;
     options.core.recovers_votes = true;
-    options.redis_is_single_partition = true;
+    options.redis_layout = BucketLayout::kSingle;
     options.core.orders.leaves_at_once = 16;
     return options;
   }
@@ -92,6 +94,35 @@ TEST_F(Backups, AHolderThatLagsFirstGetsWhatWasAcknowledged) {
   EXPECT_EQ(take(c_, c_).code, absl::StatusCode::kDeadlineExceeded);
   for (const std::size_t from : {a_, b_}) cluster_.unclog(from, c_);
   EXPECT_EQ(read(c_, take(c_, c_)), "acknowledged");
+}
+
+TEST_F(Backups, ScansAndSnapshotsDoNotReadFlushedKeys) {
+  constexpr std::size_t kMembers = 5'000;
+  std::vector<std::string> add = {"SADD", "flushed"};
+  for (std::size_t i = 0; i < kMembers; ++i) add.push_back(absl::StrCat(i));
+  cluster_.command_now(a_, add);
+  cluster_.run_for(2000);
+  const std::string leaf = use(a_, take(a_), SnapshotUse::kRead).items.at(0).key;
+  const storage::KeyRange database =
+      storage::keys_with_prefix({PolicyKind::kRedis, std::string(storage::bucket_of(leaf))}, "");
+  cluster_.command_now(a_, {redis::kFlush, ""});
+  cluster_.command_now(a_, {"HSET", "later", "a", "1", "b", "2", "c", "3"});
+  const ClientReadReply taken = take(a_);
+  for (const SnapshotUse how : {SnapshotUse::kNone, SnapshotUse::kRead}) {
+    ClientScan scan = request(how);
+    scan.from = database.from;
+    scan.end = database.end;
+    scan.max_items = 2;
+    scan.holder = taken.replicas.at(0);
+    scan.snapshot = taken.snapshot;
+    const ClientReadReply first = ask(a_, scan);
+    EXPECT_EQ(first.items.size(), 2U) << first.message;
+    scan.from = storage::next_key(first.last);
+    const ClientReadReply second = ask(a_, scan);
+    EXPECT_EQ(second.items.size(), 1U) << "the page begins within a key";
+    EXPECT_FALSE(second.more);
+  }
+  EXPECT_GT(cluster_.status(a_).keys, 100U) << "flushed leaves are still stored";
 }
 
 TEST_F(Backups, ASnapshotHasAllOfALargeCommandOrNothing) {

@@ -66,6 +66,16 @@ void Flushes::clear() {
   has_pending_ = false;
 }
 
+void Flushes::copy_progress(const Flushes& original) {
+  for (auto& [prefix, flush] : by_prefix_) {
+    const auto known = original.by_prefix_.find(prefix);
+    if (known != original.by_prefix_.end() &&
+        known->second.lazy_delete.dots == flush.lazy_delete.dots)
+      flush = known->second;
+  }
+  update_has_pending();
+}
+
 void Flushes::update_has_pending() {
   has_pending_ = std::any_of(by_prefix_.begin(), by_prefix_.end(),
                              [](const auto& each) { return !each.second.is_swept; });

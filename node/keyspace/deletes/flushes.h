@@ -63,6 +63,9 @@ class Flushes {
   // Forgets the flush that was stored under `flush_key`.
   void erase(std::string_view flush_key);
   void clear();
+  // Copies how far the sweeps of `original` have come, and which keys survive its flushes. Both
+  // replicas must hold the same data.
+  void copy_progress(const Flushes& original);
 
   // Invalidates the database's cached indexes, wakes its blocked clients, and fills Flush::written.
   // Only the first call for a flush has an effect.

@@ -182,6 +182,12 @@ absl::StatusOr<const Flush*> LazyDeletes::pending_flush(const storage::View& vie
   return flushes_.pending(storage_key);
 }
 
+// If loading fails, the first read of the snapshot tries again and reports the error.
+void LazyDeletes::copy_flush_progress(const storage::View& view, const LazyDeletes& original) {
+  if (original.flushes_.has_pending() && ensure_loaded(view).ok())
+    flushes_.copy_progress(original.flushes_);
+}
+
 absl::Status LazyDeletes::evaluate(const storage::View& view, LazyDelete& lazy_delete) const {
   const std::string& leaf = lazy_delete.storage_key;
   Hidden hidden;

@@ -79,6 +79,9 @@ class LazyDeletes {
   absl::StatusOr<const Flush*> pending_flush(const storage::View& view,
                                              std::string_view storage_key) const;
   const Flushes& flushes() const { return flushes_; }
+  // Lets scans of a snapshot skip flushed keys. `original` belongs to the replica of which the
+  // snapshot has just been taken, and `view` to the snapshot.
+  void copy_flush_progress(const storage::View& view, const LazyDeletes& original);
 
   // ---- Writes, whose deltas the caller replicates ---------------------------------------------------
 
