@@ -164,16 +164,20 @@ RedisReply restore(Call& call) {
   if (is_stream && !is_stream_part(args[3], args[4]))
     return RedisReply::error("ERR this is not a part of a stream, as a backup names them");
   const std::int64_t field_ms = args.size() > 6 ? layout::expiry_ms(args[6]) : 0;  // of a hash
-  if (key.view().has_expired(field_ms)) return RedisReply::ok();
-  const bool is_replaced =
-      key.view().type() != KeyType::kNone && type != to_string(key.view().type());
+  const std::int64_t expires_ms = to_number(args[5]).value_or(0);
+  // The record may have expired on its way here, together with the elements restored before it.
+  if (key.view().has_expired(expires_ms) || key.view().has_expired(field_ms))
+    return RedisReply::ok();
+  const bool is_missing = key.view().type() == KeyType::kNone;
+  const bool is_replaced = !is_missing && type != to_string(key.view().type());
   if (is_replaced) key.writes().clear_key();
   if (field_ms != 0)
     key.hash().set(field_place(args[3]), args[4], field_ms);
   else
     is_stream ? restore_part(key, args[3], args[4]) : put(key, type, args[3], args[4]);
-  const std::int64_t expires_ms = to_number(args[5]).value_or(0);
-  if (is_replaced || key.view().expires_ms() != expires_ms) key.writes().set_expiry(expires_ms);
+  // A new key does not inherit the TTL that an earlier one has left behind.
+  if (is_replaced || (is_missing && expires_ms != 0) || key.view().expires_ms() != expires_ms)
+    key.writes().set_expiry(expires_ms);
   return RedisReply::ok();
 }
 

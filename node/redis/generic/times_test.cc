@@ -32,6 +32,30 @@ TEST(Times, ASetWithATimeIsOneRecord) {
   }
 }
 
+TEST(Times, ACollectionThatExpiresDuringItsRestoreStaysExpired) {
+  for (const unsigned format : {2U, 3U}) {
+    for (const char* type : {"set", "hash", "zset"}) {
+      Database db;
+      db.replica().reopen(format);
+      const std::int64_t deadline = db.wall().ms + 100;
+      for (const int offset : {-1, 0, 1, 50}) {
+        db.set_wall(deadline + offset);
+        db.run(Args{kRestore, "k", type, absl::StrCat(offset), "1", absl::StrCat(deadline)});
+        EXPECT_EQ(db.run("PTTL k"), offset < 0 ? "1" : "-2") << format << type << offset;
+      }
+    }
+  }
+}
+
+TEST(Times, AHashWhoseFirstFieldExpiresDuringItsRestoreKeepsItsTtl) {
+  Database db;
+  const std::int64_t now = db.wall().ms;
+  db.run(Args{kRestore, "k", "hash", "a", "1", absl::StrCat(now + 1000), absl::StrCat(now + 10)});
+  db.set_wall(now + 100);
+  db.run(Args{kRestore, "k", "hash", "b", "1", absl::StrCat(now + 1000)});
+  EXPECT_EQ(db.run("PTTL k"), "900");
+}
+
 TEST(Times, BeforeTheVoteItIsTwoLeaves) {
   Database db;
   db.replica().reopen(1);
