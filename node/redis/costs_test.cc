@@ -93,6 +93,9 @@ const std::vector<Case>& flat_cases() {
       {"GET word"},
       {"GETSET word v"},
       {"GETDEL new", "SET new v"},
+      {"DELEX new IFEQ v", "SET new v"},
+      {"DELIFEQ new v", "SET new v"},
+      {"DIGEST word"},
       {"GETEX new EX 100", "SET new v"},
       {"MGET word number"},
       {"MSET word v new v"},
@@ -361,7 +364,7 @@ void churn(Database& db) {
 }
 
 void fill(Database& db, int size, bool is_churned = false) {
-  db.bucket().is_single_partition = true;
+  db.bucket().layout = BucketLayout::kSingle;
   const std::string members = each_of(size, " ");
   run_lines(db, absl::StrCat("SET word v;SET number 1;SADD few 1 2 x;SET string ",
                              std::string(static_cast<std::size_t>(size) * 100, 's'), ";HSET hash",

@@ -29,6 +29,7 @@ NOT_JUDGED = {
     "HEXPIRE HEXPIREAT HEXPIRETIME HGETDEL HGETEX HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HSETEX HTTL": (
         "the model of one server follows Redis 7.0; the merge table judges field TTLs"
     ),
+    "DELEX DELIFEQ DIGEST": "the model of one server follows Redis 7.0, which lacks them",
     "FENCE": "Redis lacks it, and it needs a strict database",
     "DISCARD": "it reaches no key",
     "MEMORY OBJECT": "they answer with estimates",

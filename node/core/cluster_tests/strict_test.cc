@@ -478,6 +478,18 @@ TEST_F(StrictTest, RedisCommandsWorkOnTheSameKey) {
   EXPECT_EQ(ask({"EXISTS", kLock}), "0");
 }
 
+TEST_F(StrictTest, OnlyTheHolderRenewsAndReleasesALock) {
+  EXPECT_EQ(ask({"SET", kLock, "a", "NX", "EX", "100"}), "OK");
+  EXPECT_EQ(ask({"DELEX", kLock, "IFEQ", "b"}), "0");
+  EXPECT_EQ(ask({"DELIFEQ", kLock, "b"}), "0");
+  EXPECT_EQ(ask({"SET", kLock, "b", "IFEQ", "b", "EX", "200"}), "nil");
+  EXPECT_EQ(ask({"SET", kLock, "a", "IFEQ", "a", "EX", "200"}), "OK");
+  EXPECT_EQ(ask({"DELEX", kLock, "IFEQ", "a"}), "1");
+  EXPECT_EQ(ask({"SET", kLock, "b", "NX"}), "OK");
+  EXPECT_EQ(ask({"DELIFEQ", kLock, "b"}), "1");
+  EXPECT_EQ(ask({"EXISTS", kLock}), "0");
+}
+
 TEST_F(StrictTest, ATransactionWatchesItsKeyAndMayUseNoOther) {
   const std::string absent = cluster_.strict_command_now(2, {redis::kDigest, kLock}).text;
   EXPECT_THAT(ask(redis::encode({{}, {{"SET", kLock, "a"}, {"GET", "strict:other"}}})),

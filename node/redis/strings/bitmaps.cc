@@ -123,8 +123,8 @@ std::int64_t count_bits(std::string_view text, BitRange range) {
 std::int64_t find_bit(std::string_view text, BitRange range, unsigned bit) {
   const char other = bit == 0 ? '\xff' : '\0';
   while (!range.is_empty()) {
-    const bool is_single_partition = range.first % 8 == 0 && range.last - range.first >= 7;
-    if (is_single_partition && text[static_cast<std::size_t>(range.first / 8)] == other) {
+    const bool is_whole_byte = range.first % 8 == 0 && range.last - range.first >= 7;
+    if (is_whole_byte && text[static_cast<std::size_t>(range.first / 8)] == other) {
       range.first += 8;
       continue;
     }

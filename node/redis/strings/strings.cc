@@ -2,7 +2,9 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/base/hash.h"
 #include "node/base/limits.h"
 #include "node/redis/key/fractions.h"
 #include "node/redis/strings/text.h"
@@ -34,7 +36,78 @@ RedisReply fence(Call& /*call*/) {
       "in a database that the setting strict_databases names");
 }
 
+// ---- Conditions on the value --------------------------------------------------------------------
+
+// Clients may compute this themselves, so it must equal Redis' digest: XXH3 with 64 bits, in hex.
+std::string value_digest(const std::string& value) {
+  return absl::StrCat(absl::Hex(stable_hash(value), absl::kZeroPad16));
+}
+
+// IFEQ, IFNE, IFDEQ or IFDNE, with its argument.
+struct ValueCondition {
+  bool wants_equal = false;
+  bool compares_digest = false;
+  absl::string_view operand;
+
+  static std::optional<ValueCondition> parse(const std::string& word, const std::string& argument) {
+    if (is_word(word, "IFEQ")) return ValueCondition{true, false, argument};
+    if (is_word(word, "IFNE")) return ValueCondition{false, false, argument};
+    if (is_word(word, "IFDEQ")) return ValueCondition{true, true, argument};
+    if (is_word(word, "IFDNE")) return ValueCondition{false, true, argument};
+    return std::nullopt;
+  }
+
+  // Returns 1 if the condition holds, 0 if not, or an error. A missing key equals nothing.
+  RedisReply evaluate(Key& key) const {
+    if (key.view().is_other_than(KeyType::kString)) return wrong_type();
+    const std::optional<std::string> value = key.string().get();
+    if (!value.has_value()) return RedisReply::of(wants_equal ? 0 : 1);
+    if (compares_digest && operand.size() != 16)
+      return RedisReply::error("ERR must be exactly 16 hexadecimal characters");
+    const bool is_equal =
+        compares_digest ? absl::EqualsIgnoreCase(value_digest(*value), operand) : *value == operand;
+    return RedisReply::of(is_equal == wants_equal ? 1 : 0);
+  }
+};
+
+RedisReply digest_string(Call& call) {
+  RedisReply reply = get(call);
+  if (reply.kind == RedisReply::Kind::kText) reply.text = value_digest(reply.text);
+  return reply;
+}
+
+RedisReply delete_string_if(Key& key, const ValueCondition& condition) {
+  RedisReply verdict = condition.evaluate(key);
+  if (!verdict.is_error() && verdict.number == 1) key.writes().clear_key();
+  return verdict;
+}
+
+RedisReply delifeq(Call& call) {
+  return delete_string_if(call.key, {.wants_equal = true, .operand = call.args[2]});
+}
+
+// As in Redis, the condition is parsed only if there is a string to compare.
+RedisReply delex(Call& call) {
+  const Args& args = call.args;
+  if (args.size() != 2 && args.size() != 4)
+    return RedisReply::error("ERR wrong number of arguments for 'delex' command");
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::of(0);
+  if (args.size() == 2) {
+    call.key.writes().clear_key();
+    return RedisReply::of(1);
+  }
+  if (call.key.view().type() != KeyType::kString)
+    return RedisReply::error("ERR Key should be of string type if conditions are specified");
+  const auto condition = ValueCondition::parse(args[2], args[3]);
+  if (!condition.has_value())
+    return RedisReply::error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  return delete_string_if(call.key, *condition);
+}
+
+// ---- Whole values -------------------------------------------------------------------------------
+
 struct SetOptions {
+  std::optional<ValueCondition> condition;
   bool only_new = false;
   bool only_present = false;
   bool get = false;
@@ -61,10 +134,16 @@ RedisReply read_options(const Args& args, std::int64_t now_ms, SetOptions& optio
       const auto at = *number > 0 ? expiry_at(*unit, *number, now_ms) : std::nullopt;
       if (!at.has_value()) return invalid_expire_time(args[0]);
       options.expires_ms = *at;
+    } else if (i + 1 < args.size() && !options.condition.has_value()) {
+      options.condition = ValueCondition::parse(args[i], args[i + 1]);
+      if (!options.condition.has_value()) return syntax_error();
+      ++i;
     } else {
       return syntax_error();
     }
   }
+  if (options.condition.has_value() && (options.only_new || options.only_present))
+    return syntax_error();
   return options.only_new && options.only_present ? syntax_error() : RedisReply{};
 }
 
@@ -79,6 +158,11 @@ RedisReply set(Call& call) {
   const bool is_there =
       (options.only_new || options.only_present) && call.key.view().type() != KeyType::kNone;
   if ((options.only_new && is_there) || (options.only_present && !is_there)) return before;
+  if (options.condition.has_value()) {
+    RedisReply verdict = options.condition->evaluate(call.key);
+    if (verdict.is_error()) return verdict;
+    if (verdict.number == 0) return before;
+  }
   if (options.keep_expiry && call.key.view().type() == KeyType::kString)
     call.key.string().set(call.args[2]);
   else
@@ -238,6 +322,9 @@ std::vector<Command> string_commands() {
       {"PSETEX", 4, kWrite | kFast, psetex, "set"},
       {"GETSET", 3, kReadModifyWrite | kFast, getset, "set"},
       {"GETDEL", 2, kReadModifyWrite | kFast | kFreesSpace, getdel, "del"},
+      {"DELEX", -2, kReadModifyWrite | kFreesSpace, delex, "del"},
+      {"DELIFEQ", 3, kReadModifyWrite | kFast | kFreesSpace, delifeq, "del"},
+      {"DIGEST", 2, kRead | kFast, digest_string},
       {"GETEX", -2, kWrite | kFast | kAddsNoData, getex},
       {"STRLEN", 2, kRead | kFast, strlen},
       {"INCR", 2, kReadModifyWrite | kFast, incr, "incrby"},

@@ -29,6 +29,50 @@ TEST(Strings, SetAndGet) {
           {"GETDEL k", "nil"}});
 }
 
+// The replies are those of Redis 8.8, and for DELIFEQ those of Valkey 9.
+TEST(Strings, ConditionalDeletes) {
+  expect({{"DELEX k IFNE a", "0"},
+          {"DELIFEQ k a", "0"},
+          {"DIGEST k", "nil"},
+          {"SET k hello", "OK"},
+          {"DIGEST k", "\"9555e8555c62dcfd\""},
+          {"DELIFEQ k Hello", "0"},
+          {"DELEX k IFEQ other", "0"},
+          {"DELEX k IFNE hello", "0"},
+          {"DELEX k IFDEQ 0000000000000000", "0"},
+          {"DELEX k IFDNE 9555e8555c62dcfd", "0"},
+          {"DELEX k IFDNE 95", "ERR must be exactly 16 hexadecimal characters"},
+          {"DELEX k IFEQ", "ERR wrong number of arguments for 'delex' command"},
+          {"DELEX k IF hello", "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"},
+          {"EXISTS k", "1"},
+          {"INCRBY n 7", "7"},
+          {"DELIFEQ n 07", "0"},
+          {"DELIFEQ n 7", "1"},
+          {"SADD s a", "1"},
+          {"DELIFEQ s a", kWrongType},
+          {"DIGEST s", kWrongType},
+          {"DELEX s IFNE a", "ERR Key should be of string type if conditions are specified"},
+          {"DELEX s", "1"},
+          {"EXISTS s", "0"}});
+  for (const char* release : {"DELIFEQ k hello", "DELEX k ifeq hello", "DELEX k IFNE other",
+                              "DELEX k IFDEQ 9555E8555C62DCFD", "DELEX k IFDNE 0000000000000000"})
+    expect({{"SET k hello EX 100", "OK"}, {release, "1"}, {"TTL k", "-2"}});
+}
+
+TEST(Strings, SetComparesTheValue) {
+  expect({{"SET k v IFEQ v", "nil"},
+          {"SET k hello IFNE v", "OK"},
+          {"SET k v IFEQ other GET", "\"hello\""},
+          {"SET k v IFDNE 9555e8555c62dcfd", "nil"},
+          {"SET k v IFDEQ 9555e8555c62dcfd", "OK"},
+          {"SET k v IFEQ v EX 100", "OK"},
+          {"TTL k", "100"},
+          {"SET k w IFEQ v XX", "ERR syntax error"},
+          {"SET k w IFEQ v IFNE w", "ERR syntax error"},
+          {"SADD s a", "1"},
+          {"SET s v IFNE a", kWrongType}});
+}
+
 TEST(Strings, ConditionsOfSet) {
   expect({{"SET k a XX", "nil"},
           {"SET k a NX", "OK"},
@@ -406,7 +450,7 @@ TEST_F(Concurrent, ASetReplacesTheAdditionsThatItHasSeen) {
 }
 
 TEST_F(Concurrent, AResetTakesWhatItHasSeenAndNoMore) {
-  a_.bucket().is_single_partition = b_.bucket().is_single_partition = true;
+  a_.bucket().layout = b_.bucket().layout = BucketLayout::kSingle;
   for (const char* reset : {"DEL n", "SET n 0"}) {
     both("INCRBY n 10");
     run(reset, "INCRBY n 1");
