@@ -36,6 +36,20 @@ paths:
         "400": { $ref: "#/components/responses/BadRequest" }
         "403": { $ref: "#/components/responses/Forbidden" }
 
+  /v1/health:
+    get:
+      operationId: getHealth
+      summary: Check whether this node can serve clients
+      description: For load balancers. It needs no login, and asks no other node. If the node cannot serve, the status is 503.
+      security: []
+      responses:
+        "200":
+          description: The node can serve clients.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "5XX": { $ref: "#/components/responses/Unavailable" }
+
   /v1/buckets:
     get:
       operationId: listBuckets
@@ -796,6 +810,11 @@ components:
         path: { type: string }
         query: { type: array, items: { type: string } }
         headers: { type: array, items: { type: string } }
+    Health:
+      type: object
+      required: [status]
+      properties:
+        status: { type: string, enum: [ready] }
     Routes:
       type: object
       required: [routes]

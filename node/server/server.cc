@@ -29,6 +29,7 @@
 #include "node/runtime/memory/budget.h"
 #include "node/runtime/rocksdb/machine_memory.h"
 #include "node/runtime/rocksdb/stall_log.h"
+#include "node/runtime/shard/cache_shares.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/pause_detector.h"
 #include "node/runtime/shard/shard.h"
@@ -142,6 +143,7 @@ struct Server::Impl {
   std::unique_ptr<Layout> layout;
   std::unique_ptr<ClusterControl> cluster_control;
   std::unique_ptr<RedisServer> redis_server;
+  Ticker password_ticker;  // Has its own thread, since reading the file may block.
   std::unique_ptr<StatusReport> status_report;
   std::unique_ptr<OverviewReport> overview_report;
   std::unique_ptr<KeyValueService> key_value_service;
@@ -156,11 +158,11 @@ struct Server::Impl {
 // First of all, so that whoever watches sees a node that takes long to start. Clients are served
 // also without these pages.
 absl::Status Server::Impl::start_monitoring() {
+  monitoring.set_obstacle([this] { return readiness->obstacle(authorizer->refuses_everybody()); });
   const std::string& address = own().metrics;
   if (address.empty()) return absl::OkStatus();
   monitoring.set_entrance({tls_setup.get(), std::bind_front(&Impl::admit_to_page, this),
                            host_names(options.config, options.config.server.status_page_hosts)});
-  monitoring.set_obstacle([this] { return readiness->obstacle(authorizer->refuses_everybody()); });
   monitoring.set_redis(
       [this] { return redis_server == nullptr ? RedisMetrics{} : redis_server->metrics(); });
   monitoring.set_last_backup([this] { return last_backup->wall_ms(); });
@@ -197,7 +199,8 @@ absl::Status Server::Impl::open_storage() {
               .incarnation = random_bits(),
               .client_address = own().client,
               .peer_address = own().peer,
-              .has_tls = tls_setup->has_certificates()};
+              .has_tls = tls_setup->has_certificates(),
+              .redis_address = own().redis};
   if (const absl::Status opened = directory.open(identity, *tls_setup); !opened.ok()) return opened;
   const Bootstrap& found = directory.found();
   identity.cluster = found.cluster;
@@ -216,8 +219,11 @@ absl::Status Server::Impl::recover_shards() {
   };
   watch_hub = std::make_unique<WatchHub>(directory.engine(), ring().catalog(), watch);
   std::vector<std::unique_ptr<Shard>> all;
-  for (std::uint32_t i = 0; i < shard_count(options.config, ring()); ++i) {
+  const std::uint32_t count = shard_count(options.config, ring());
+  const auto cache_shares = std::make_shared<CacheShares>(plan.key_cache, count);
+  for (std::uint32_t i = 0; i < count; ++i) {
     Shard::Options shard = shard_options(options, ring(), i);
+    shard.cache_shares = cache_shares;
     shard.core.format = directory.engine().format();
     shard.core.run_script = scripts::charged_to(memory, script_bytes);
     shard.core.wants_key_events = [this] { return pubsub.wants_key_events(); };
@@ -326,6 +332,7 @@ void Server::Impl::make_services() {
   buckets_for_shards = &operations->buckets();
   inspection = std::make_unique<Inspection>(*shards, ring(), operations->buckets(), self);
   operations->buckets().declare(database_names(options.config.server.redis_databases));
+  operations->buckets().declare_slots(database_names(options.config.server.slot_databases));
   const auto client_address_of = [this](const std::string& id) {
     return network->addresses().of(id).client;
   };
@@ -437,18 +444,24 @@ absl::Status Server::Impl::start_redis() {
   redis.max_commands = options.config.limits.max_pending_requests / 2;
   redis.memory = &memory;
   redis.was_paused = [this] { return pause_detector.is_just_over(monotonic_now()); };
-  if (const std::string& path = options.config.server.redis_password_file; !path.empty()) {
-    absl::StatusOr<std::string> password = read_password(path);
-    if (!password.ok()) return password.status();
-    redis.password = *std::move(password);
-  }
-  return redis_server->start(std::move(redis));
+  const std::string& path = options.config.server.redis_password_file;
+  if (path.empty()) return redis_server->start(std::move(redis));
+  const absl::StatusOr<std::string> password = read_password(path);
+  if (!password.ok()) return password.status();
+  redis.password = *password;
+  if (absl::Status listening = redis_server->start(std::move(redis)); !listening.ok())
+    return listening;
+  const auto watcher = std::make_shared<PasswordFileWatcher>(
+      path, *password, std::bind_front(&RedisServer::set_password, redis_server.get()));
+  password_ticker.start({.period = kTickPeriod}, [watcher] { watcher->poll(); });
+  return absl::OkStatus();
 }
 
 absl::Status Server::Impl::start_http() {
   if (own().http.empty()) return absl::OkStatus();
-  http_server = rest::make_server({*admission, *operations, *watching, memory},
-                                  storage::lowest_client_socket());
+  http_server = rest::make_server(
+      {*admission, *operations, *watching, memory, [this] { return monitoring.ready(); }},
+      storage::lowest_client_socket());
   http_server->set_entrance({.tls = tls_setup.get(),
                              .names = host_names(options.config, options.config.server.http_hosts),
                              .requires_login = [this] { return authorizer->is_login_required(); }});
@@ -522,7 +535,8 @@ void Server::Impl::tick() {
   if (!readiness->lacks_data() && now.is_member(self))
     declared_databases.create(operations->buckets(),
                               database_names(options.config.server.redis_databases),
-                              database_names(options.config.server.strict_databases));
+                              database_names(options.config.server.strict_databases),
+                              database_names(options.config.server.slot_databases));
   if (const Member* const other = member_to_name(options, now); other != nullptr)
     configuration_troubles.met(
         "members",
@@ -615,6 +629,7 @@ void Server::stop() {
   if (impl.is_stopped) return;
   impl.is_stopped = true;
   impl.ticker.stop();
+  impl.password_ticker.stop();
   if (impl.operations != nullptr) impl.monitoring.enter(Monitoring::Stage::kStopping);
   if (impl.watch_hub != nullptr) impl.watch_hub->stop();  // or watches would go on for ever
   if (impl.authorizer != nullptr) impl.authorizer->passwords().stop();  // a queue may take a minute

@@ -444,6 +444,9 @@ class Users(unittest.TestCase):
         with mock.patch.object(self.nodes, "scheme", "http"):
             self.assertIn("https://", self.ask("GET", "/v1/buckets", status=400).json["message"])
 
+    def test_the_health_route_needs_no_login(self) -> None:
+        self.assertEqual(self.nodes.ask("GET", "/v1/health").json, {"status": "ready"})
+
     def test_permissions_hold_with_a_password_and_a_certificate(self):
         for options in (self.login("ada"), self.certificate):
             value = os.urandom(2 << 20)

@@ -19,6 +19,7 @@ struct HttpRequest {
   std::string body;
   tls::Origin origin;
   bool names_this_node = true;  // in its Host header, if it has one
+  bool accepts_chunks = true;   // False for HTTP/1.0.
 
   const std::string& header(const std::string& name) const {
     static const std::string none;
@@ -50,8 +51,9 @@ class HttpExchange {
 
   virtual void respond(HttpAnswer answer) = 0;
 
-  // Instead of respond(): a body that ends with the connection. `then` is called when the socket
-  // has taken the text, and dropped if the connection ends first. Without it, the body ends.
+  // Instead of respond(): a body of unknown length, in which each text is one chunk. `then` is
+  // called when the socket has taken the text, and dropped if the connection ends first. Without
+  // it, the body and the connection end.
   virtual void begin_stream(HttpAnswer first, std::function<void()> on_close,
                             std::function<void()> then) = 0;
   virtual void stream(std::string text, std::function<void()> then) = 0;

@@ -168,21 +168,29 @@ class HttpServer::Impl::Exchange final : public HttpExchange {
   void begin_stream(Answer first, std::function<void()> on_close,
                     std::function<void()> then) override {
     if (!connection_->is_open) return;
-    if (connection_->without_body) return stream(head_of(first, Framing::kStream), nullptr);
+    std::string text =
+        head_of(first, request_.accepts_chunks ? Framing::kChunked : Framing::kUntilClose);
+    if (connection_->without_body) return write(std::move(text), nullptr);
     connection_->on_close = std::move(on_close);
     // The client has nothing more to send but the end of the connection.
     connection_->socket.async_wait(tcp::socket::wait_read,
                                    [of = connection_](const error_code&) { of->close(); });
-    stream(head_of(first, Framing::kStream) + first.body, std::move(then));
+    text += request_.accepts_chunks ? chunk_of(first.body, then == nullptr) : first.body;
+    write(std::move(text), std::move(then));
   }
 
   void stream(std::string text, std::function<void()> then) override {
+    if (request_.accepts_chunks) text = chunk_of(text, then == nullptr);
+    write(std::move(text), std::move(then));
+  }
+
+ private:
+  void write(std::string text, std::function<void()> then) {
     if (then == nullptr) then = [of = connection_] { of->close(); };
     connection_->limit_time();
     connection_->write(std::move(text), std::move(then));
   }
 
- private:
   const asio::executor_work_guard<asio::io_context::executor_type> work_;
   const std::shared_ptr<Connection> connection_;
   HttpRequest request_;

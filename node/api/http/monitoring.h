@@ -47,10 +47,13 @@ class Monitoring {
   void set_last_backup(std::function<std::int64_t()> ask) { last_backup_ms_ = std::move(ask); }
   int port() const { return server_.port(); }  // once started
 
+  // Returns 200 while the node can serve clients, and otherwise 503 with the reason. It also works
+  // without start().
+  HttpServer::Answer ready() const;
+
  private:
   void get_metrics(const HttpServer::Respond& respond) const;
   void get_cluster(const HttpServer::Respond& respond) const;
-  HttpServer::Answer ready() const;
 
   const Collect collect_;
   const RequestMeter& requests_;

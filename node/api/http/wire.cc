@@ -30,7 +30,8 @@ class RequestParser::Parser final : public http::basic_parser<true> {
   using Text = boost::beast::string_view;
   using Error = boost::system::error_code;
 
-  void on_request_impl(http::verb, Text method, Text target, int, Error&) override {
+  void on_request_impl(http::verb, Text method, Text target, int version, Error&) override {
+    request.accepts_chunks = version >= 11;
     request.method = std::string(method);
     request.target = std::string(target);
     header_bytes += method.size() + target.size();
@@ -131,7 +132,10 @@ std::string head_of(const HttpAnswer& answer, Framing framing) {
   };
   if (answer.status != 304) {
     add("Content-Type", answer.type);
-    if (framing != Framing::kStream) add("Content-Length", answer.body.size());
+    if (framing == Framing::kChunked)
+      add("Transfer-Encoding", "chunked");
+    else if (framing != Framing::kUntilClose)
+      add("Content-Length", answer.body.size());
   }
   for (const auto& [name, value] : answer.headers) add(name, value);
   if (answer.status == 401) add("WWW-Authenticate", R"(Basic realm="Dunlin", charset="UTF-8")");
@@ -142,6 +146,11 @@ std::string head_of(const HttpAnswer& answer, Framing framing) {
   add("X-Content-Type-Options", "nosniff");
   add("Connection", framing == Framing::kKeepAlive ? "keep-alive" : "close");
   return head + "\r\n";
+}
+
+std::string chunk_of(const std::string& text, bool ends_body) {
+  const char* const end = ends_body ? "0\r\n\r\n" : "";
+  return text.empty() ? end : absl::StrCat(absl::Hex(text.size()), "\r\n", text, "\r\n", end);
 }
 
 }  // namespace kv

@@ -43,9 +43,18 @@ class RequestParser {
   std::string why_;
 };
 
-enum class Framing : std::uint8_t { kKeepAlive, kLast, kStream };
+// How the client finds the end of a body. Only kKeepAlive leaves the connection open.
+enum class Framing : std::uint8_t {
+  kKeepAlive,  // By Content-Length.
+  kLast,       // By Content-Length.
+  kChunked,
+  kUntilClose,  // For clients that do not understand chunks.
+};
 
 // All that comes before the body.
 std::string head_of(const HttpAnswer& answer, Framing framing);
+
+// Encodes a part of a chunked body. An empty `text` makes no chunk, since that would end the body.
+std::string chunk_of(const std::string& text, bool ends_body);
 
 }  // namespace kv

@@ -1,5 +1,6 @@
 #include "node/api/http/rest/data_api.h"
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -38,6 +39,14 @@ void get_openapi(const CallPtr& call) {
   call->respond({200, std::string(std::begin(kOpenApi), std::end(kOpenApi)), "application/yaml"});
 }
 
+// Load balancers cannot log in, so this route needs no login.
+void get_health(const CallPtr& call) {
+  HttpAnswer verdict = call->services.readiness();
+  if (verdict.status == 200) return call->respond(json_answer({{"status", "ready"}}));
+  absl::StripTrailingAsciiWhitespace(&verdict.body);
+  call->respond(rejection(verdict.status, "unavailable", verdict.body));
+}
+
 std::vector<Route> make_routes() {
   const std::string bucket = "/v1/buckets/{bucket}";
   const Names read = {"level", "timeout_ms", "key_encoding"};
@@ -49,6 +58,7 @@ std::vector<Route> make_routes() {
   return {
       {"GET", "/v1", get_routes},
       {"GET", "/v1/openapi.yaml", get_openapi},
+      {"GET", "/v1/health", get_health},
       {"GET", "/v1/buckets", get_buckets, {"level", "timeout_ms"}},
       {"GET", bucket, get_bucket, {"level", "timeout_ms"}},
       {"PUT", bucket, put_bucket, {"timeout_ms"}},

@@ -1,6 +1,7 @@
 // The data API over HTTP and JSON. proto/openapi.yaml describes it.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include "node/api/http/http_server.h"
 #include "node/runtime/memory/budget.h"
@@ -15,6 +16,7 @@ struct Services {
   const Operations& operations;
   const Watching& watching;
   MemoryBudget& memory;
+  std::function<HttpAnswer()> readiness;  // See Monitoring::ready().
 };
 
 std::unique_ptr<HttpServer> make_server(const Services& services, int lowest_socket);
