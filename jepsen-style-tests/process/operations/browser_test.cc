@@ -90,6 +90,12 @@ TEST(ClusterPage, ShowsANodeThatIsDownAndAPlanUnderWay) {
   EXPECT_TRUE(page.comes("buckets", "carts", "TTL 2 h"));
   EXPECT_THAT(browser.text("#nodes thead"), HasSubstr("Lag"));
   EXPECT_THAT(browser.text("#requests thead"), AllOf(HasSubstr("p50"), HasSubstr("p99")));
+  EXPECT_THAT(browser.text("header"), HasSubstr("Dunlin shop"));
+  EXPECT_THAT(browser.value("document.title").get<std::string>(), HasSubstr("Dunlin"));
+  EXPECT_THAT(browser.text("#requests thead"),
+              AllOf(HasSubstr("Rate over 5 minutes"), HasSubstr("p99 over 5 minutes")));
+  EXPECT_THAT(page.row("requests", "Writes"), HasSubstr("peak"));
+  EXPECT_EQ(browser.value("document.querySelectorAll('svg[aria-label]').length").get<int>(), 6);
 
   cluster.kill("n3");
   cluster.join("n4", "n1");
