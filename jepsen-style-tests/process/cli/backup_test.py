@@ -23,6 +23,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import grpc
+import redis
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import PATIENCE, Nodes, eventually, program
@@ -298,6 +299,103 @@ class Restores(Case):
             self.ends(8, "has keys", "restore", file, nodes=target)
             target.kv("restore", file, "--skip", skip)
             self.assertEqual(contents(target), contents(self.nodes))
+
+
+class AfterAFlush(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        self.live = self.nodes.redis("n1")
+
+    def add_keys(self, count: int, database: int = 0) -> None:
+        self.nodes.redis("n1", db=database).mset({f"k{number}": "v" for number in range(count)})
+
+    def fill_to_the_limit(self) -> Path:
+        """Returns a backup of a database that its last write has taken over its limit."""
+        self.live.config_set("maxmemory", 20000)
+        self.live.rpush("jobs", *range(2000))
+        self.assertRaisesRegex(redis.ResponseError, "maxmemory", self.live.set, "more", 1)
+        return self.backup()
+
+    def test_backup_and_restore_work_at_once_and_libraries_stay(self) -> None:
+        self.live.set("kept", 1)
+        self.live.function_load(LIBRARY)
+        self.live.function_load(LIBRARY.replace("shop", "gone").replace("'f'", "'g'"))
+        good = self.backup()
+        self.live.function_load(LIBRARY.replace("7", "8"), replace=True)
+        self.live.function_delete("gone")
+        self.add_keys(20000)
+        self.live.flushall()
+        self.assertEqual(json.loads(self.nodes.kv("backup", self.dir, "-o", "json").stdout)["buckets"], {"redis-functions": 1})
+        self.live.set("k9999", "new")
+        self.ends(8, "has keys", "restore", good)
+        self.live.delete("k9999")
+        self.ends(0, "current code: shop\n", "restore", good)
+        self.assertEqual([self.live.keys(), self.live.fcall("f", 0), self.live.fcall("g", 0)], [["kept"], 8, 7])
+
+    def test_a_flushed_database_keeps_its_last_backup(self) -> None:
+        self.add_keys(10)
+        self.add_keys(30, database=1)
+        good = [self.backup("--keep", 2) for _ in range(2)][-1]
+        self.live.flushdb()
+        later = [self.backup("--keep", 2) for _ in range(3)]
+        self.assertEqual(self.files(), [good, *later[1:]])
+        self.ends(2, f"10 records in {good}, but 0", "restore", self.dir, "--only", "redis0")
+        self.ends(0, "imported 0", "restore", later[-1], "--only", "redis0")
+        self.live.flushall()
+        self.ends(0, "imported 30", "restore", self.dir, "--only", "redis1")
+        self.live.flushall()
+        self.ends(0, 'warning: bucket "redis0"', "restore", self.dir)
+        self.ends(0, "imported 10", "restore", good, "--only", "redis0")
+        self.assertEqual([self.backup("--keep", 1)], self.files())
+
+    def test_a_second_loss_does_not_hide_the_first(self) -> None:
+        self.add_keys(100, database=1)
+        made = []
+        for count in 40, 9, 3, 1:
+            self.live.flushdb()
+            self.add_keys(count)
+            made.append(self.backup("--keep", 1))
+        self.assertEqual(self.files(), [made[0], made[2], made[3]])
+
+    def test_a_backup_without_counts_is_spared_for_a_dropped_bucket(self) -> None:
+        self.add_keys(10)
+        self.add_keys(30, database=1)
+        good = self.backup()
+        old, changes = re.subn(rb'\{"redis0":10,"redis1":30\}|"counts_bytes":\d+,', b"", good.read_bytes())
+        self.assertEqual(changes, 2)
+        good.write_bytes(old[:-75] + hashlib.sha256(old[:-75]).hexdigest().encode() + old[-11:])
+        self.nodes.kv("bucket", "drop", "redis0", "--yes")
+        self.ends(0, '10 records of bucket "redis0"', "backup", self.dir, "--keep", 1)
+        self.ends(2, good.name, "restore", self.dir, "--only", "redis0")
+        self.ends(0, "imported 10", "restore", good, "--only", "redis0")
+
+    def test_a_full_database_is_restored_in_place(self) -> None:
+        file = self.fill_to_the_limit()
+        for limit, arguments in (20000, []), (21000, ["--only", "redis0"]):
+            self.live.config_set("maxmemory", limit)
+            before = contents(self.nodes)
+            self.live.flushall()
+            self.nodes.kv("restore", file, *arguments)
+            self.assertEqual(contents(self.nodes), before)
+
+    def test_an_interrupted_restore_puts_the_limit_back(self) -> None:
+        file = self.fill_to_the_limit()
+        self.live.flushall()
+        trace = self.run_kv("restore", file, under=["strace", "-e", "trace=write"]).stderr
+        writes = trace[: trace.index("lifting")].count("write(")
+        self.live.flushall()
+        self.ends(-signal.SIGINT, "lifting.*\n.*interrupted", "restore", file, under=self.fault("write", f"signal=TERM:when={writes}"))
+        self.assertEqual(self.live.config_get("maxmemory"), {"maxmemory": "20000"})
+
+    def test_a_restore_that_evicts_is_no_success(self) -> None:
+        self.add_keys(2000)
+        self.live.config_set("maxmemory", "1mb", "maxmemory-policy", "allkeys-lru")
+        file = self.backup()
+        self.live.flushall()
+        self.live.config_set("maxmemory", 10000)
+        done = self.run_kv("restore", file)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("limit", done.stderr)
 
 
 class ThreeNodes(Case):

@@ -1,9 +1,11 @@
 #include <absl/strings/str_cat.h>
 #include <absl/time/clock.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "client/cli/commands/backup/directory.h"
+#include "client/cli/commands/backup/losses.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/export/exporter.h"
 #include "client/cli/commands/io/interrupt.h"
@@ -18,11 +20,13 @@ std::string began_text(const BackupSummary& summary) {
 
 // Precondition: it has a summary.
 Json backup_json(const ListedBackup& backup) {
-  return {{"file", backup.path},
-          {"cluster", backup.summary->cluster},
-          {"began", began_text(*backup.summary)},
-          {"records", backup.summary->records},
-          {"bytes", backup.bytes}};
+  Json json = {{"file", backup.path},
+               {"cluster", backup.summary->cluster},
+               {"began", began_text(*backup.summary)},
+               {"records", backup.summary->records},
+               {"bytes", backup.bytes}};
+  if (backup.summary->buckets.has_value()) json["buckets"] = *backup.summary->buckets;
+  return json;
 }
 
 class MakeBackup : public ClientCommand {
@@ -52,7 +56,7 @@ class MakeBackup : public ClientCommand {
       console.err << remark_line(
           "the backup is complete, but the nodes' metric may not show it: " + failure->message,
           options.output);
-    const ExitCode code = prune(pending.earlier(), *made->summary, options, console);
+    const ExitCode code = prune(pending.earlier(), *made, options, console);
     if (options.output == OutputFormat::kJson) {
       console.out << to_line(backup_json(*made));
     } else {
@@ -84,11 +88,16 @@ class MakeBackup : public ClientCommand {
                     .err = console.err,
                     .err_is_terminal = console.err_is_terminal,
                     .width = console.width};
-    const auto records =
-        export_records({.all = true, .prints_summary = false}, options, client, to_file);
+    BucketCounts counts;
+    ExportSettings settings{.all = true, .prints_summary = false};
+    settings.on_bucket = [&counts](const std::string& bucket, std::uint64_t count) {
+      if (count > 0) counts[bucket] = count;
+    };
+    const auto records = export_records(settings, options, client, to_file);
     if (!records.ok()) return records.failure();
     if (!lines.good()) return file_failure(writer.status());
-    if (const absl::Status status = writer.seal({cluster->cluster, began, *records}); !status.ok())
+    if (const absl::Status status = writer.seal({cluster->cluster, began, *records, counts});
+        !status.ok())
       return file_failure(status);
     const absl::StatusOr<std::string> path = pending.publish();
     if (!path.ok()) return file_failure(path.status());
@@ -97,28 +106,45 @@ class MakeBackup : public ClientCommand {
     return made;
   }
 
-  ExitCode prune(const std::vector<ListedBackup>& earlier, const BackupSummary& newest,
+  // Returns why a backup must stay although --keep would remove it, or an empty string.
+  static std::string reason_to_spare(const ListedBackup& old, const BackupSummary& newest,
+                                     const std::vector<BucketLoss>& losses) {
+    if (has_shrunk(old.summary->records, newest.records))
+      return absl::StrCat("it has ", with_commas(old.summary->records),
+                          " records, and the cluster only ", with_commas(newest.records));
+    const auto loss = std::ranges::find(losses, old.path, &BucketLoss::path);
+    if (loss == losses.end()) return "";
+    return absl::StrCat("it has ", with_commas(loss->before), " records of bucket \"", loss->bucket,
+                        "\", and the cluster only ", with_commas(loss->after));
+  }
+
+  ExitCode prune(const std::vector<ListedBackup>& earlier, const ListedBackup& newest,
                  const Options& options, Console& console) const {
+    std::vector<ListedBackup> own;
+    for (const ListedBackup& old : earlier) {
+      if (!old.summary.ok())
+        console.err << remark_line(std::string(old.summary.status().message()), options.output);
+      else if (old.summary->cluster == newest.summary->cluster)
+        own.push_back(old);
+    }
+    own.push_back(newest);
+    if (own.size() <= keep_) return kOk;
+    add_missing_counts(own);
+    const std::vector<BucketLoss> losses = find_losses(own);
+    own.resize(own.size() - keep_);
     ExitCode code = kOk;
-    std::uint64_t count = 1;
-    for (auto old = earlier.rbegin(); old != earlier.rend(); ++old) {
-      if (!old->summary.ok()) {
-        console.err << remark_line(std::string(old->summary.status().message()), options.output);
-        continue;
-      }
-      if (old->summary->cluster != newest.cluster || ++count <= keep_) continue;
-      if (has_shrunk(*old->summary, newest)) {
-        console.err << remark_line(
-            absl::StrCat("keeping ", old->path, ": it has ", with_commas(old->summary->records),
-                         " records, and the cluster only ", with_commas(newest.records),
-                         ". If that is intended, remove the file"),
-            options.output);
+    for (const ListedBackup& old : own) {
+      if (const std::string reason = reason_to_spare(old, *newest.summary, losses);
+          !reason.empty()) {
+        console.err << remark_line(absl::StrCat("keeping ", old.path, ": ", reason,
+                                                ". If that is intended, remove the file"),
+                                   options.output);
         continue;
       }
       std::error_code error;
-      std::filesystem::remove(old->path, error);
+      std::filesystem::remove(old.path, error);
       if (error)
-        code = report_usage(absl::ErrnoToStatus(error.value(), "cannot remove " + old->path),
+        code = report_usage(absl::ErrnoToStatus(error.value(), "cannot remove " + old.path),
                             options.output, console);
     }
     return code;
@@ -212,11 +238,12 @@ its path. The file is compressed, has a checksum, and only its owner can read
 it. It is complete or absent. Clients may keep writing.
 
 --keep removes older backups once the new one is on disk. It spares those of
-other clusters, and those with more than twice the records of the new one.
+other clusters, and those with more than twice the records of the new one. If a
+bucket has lost most of its records, it spares the newest backup from before.
 
 ls lists backups, the oldest first. verify checks every byte and parses every
-record. Neither needs a cluster. With -o json: file, cluster, began, records and
-bytes. See also kv restore, and docs/backup.md.
+record. Neither needs a cluster. With -o json: file, cluster, began, records,
+bytes and buckets. See also kv restore, and docs/backup.md.
 
 Exit code 1: the directory has no backup; 2: a file is corrupt or cannot be
 written; 8: another backup is writing to DIR.

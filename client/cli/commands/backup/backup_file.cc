@@ -28,8 +28,21 @@ constexpr std::size_t kUnsummedBytes = kChecksumDigits + kSealEnd.size();
 constexpr std::uint64_t kMaxSealBytes = 8 * 1024;
 constexpr std::size_t kBlockBytes = 256 * 1024;
 
-// `tail`: the last bytes of a file.
-std::optional<BackupSummary> summary_in(absl::string_view tail) {
+// Reads the seal's first line, which has `size` bytes and is followed by `after` more in the file.
+std::optional<BucketCounts> read_counts(std::istream& in, std::uint64_t size, std::size_t after) {
+  constexpr std::uint64_t kMaxCountsBytes = 64 << 20;
+  if (size > kMaxCountsBytes) return std::nullopt;
+  std::string line(size, '\0');
+  in.seekg(-static_cast<std::streamoff>(size + after), std::ios::end);
+  if (!in.read(line.data(), std::ssize(line))) return std::nullopt;
+  const auto json = nlohmann::json::parse(line, nullptr, false);
+  const auto is_count = [](const nlohmann::json& each) { return each.is_number_unsigned(); };
+  if (!json.is_object() || !std::all_of(json.begin(), json.end(), is_count)) return std::nullopt;
+  return json.get<BucketCounts>();
+}
+
+// `tail`: the last bytes of the file `in`.
+std::optional<BackupSummary> read_summary(std::istream& in, absl::string_view tail) {
   if (tail.size() <= kUnsummedBytes || !absl::EndsWith(tail, kSealEnd)) return std::nullopt;
   tail.remove_suffix(kUnsummedBytes + 1);
   tail.remove_prefix(tail.rfind('\n') + 1);
@@ -37,9 +50,12 @@ std::optional<BackupSummary> summary_in(absl::string_view tail) {
   if (!json.is_object() || !json["cluster"].is_string() || !json["began_s"].is_number_integer() ||
       !json["records"].is_number_unsigned())
     return std::nullopt;
-  return BackupSummary{json["cluster"].get<std::string>(),
-                       absl::FromUnixSeconds(json["began_s"].get<std::int64_t>()),
-                       json["records"].get<std::uint64_t>()};
+  BackupSummary summary{json["cluster"].get<std::string>(),
+                        absl::FromUnixSeconds(json["began_s"].get<std::int64_t>()),
+                        json["records"].get<std::uint64_t>()};
+  if (const auto& size = json["counts_bytes"]; size.is_number_unsigned())
+    summary.buckets = read_counts(in, size.get<std::uint64_t>(), tail.size() + 2 + kUnsummedBytes);
+  return summary;
 }
 
 }  // namespace
@@ -108,10 +124,13 @@ void BackupWriter::emit(absl::string_view bytes) {
 
 absl::Status BackupWriter::seal(const BackupSummary& summary) {
   compress_pending(true);
+  const std::string counts =
+      summary.buckets.has_value() ? nlohmann::json(*summary.buckets).dump() : "";
   const nlohmann::json json = {{"cluster", summary.cluster},
+                               {"counts_bytes", counts.size()},
                                {"began_s", absl::ToUnixSeconds(summary.began)},
                                {"records", summary.records}};
-  emit(absl::StrCat(kSealStart, "\n", json.dump(), "\n"));
+  emit(absl::StrCat(kSealStart, counts, "\n", json.dump(), "\n"));
   if (status_.ok()) status_ = sink_(absl::StrCat(state_->checksum.finish(), kSealEnd));
   return status_;
 }
@@ -129,7 +148,7 @@ absl::StatusOr<BackupFile> BackupFile::open(const std::string& path) {
   std::string tail(std::min(file.bytes_, kMaxSealBytes), '\0');
   if (!file.in_.seekg(-std::ssize(tail), std::ios::end).read(tail.data(), std::ssize(tail)))
     return file.corrupt("its end cannot be read");
-  std::optional<BackupSummary> summary = summary_in(tail);
+  std::optional<BackupSummary> summary = read_summary(file.in_, tail);
   if (!summary.has_value())
     return absl::DataLossError(
         absl::StrCat(path,
@@ -155,13 +174,22 @@ absl::Status BackupFile::verify_checksum() {
 
 absl::Status BackupFile::verify() {
   if (absl::Status status = verify_checksum(); !status.ok()) return status;
+  const absl::StatusOr<BucketCounts> counts = count_records();
+  if (!counts.ok()) return counts.status();
   std::uint64_t records = 0;
-  absl::Status status = read([&records](const JsonLine& line) {
-    records += std::holds_alternative<Record>(line) ? 1 : 0;
+  for (const auto& [bucket, count] : *counts) records += count;
+  if (records == summary_.records) return absl::OkStatus();
+  return corrupt(absl::StrCat("it has ", records, " records instead of ", summary_.records));
+}
+
+absl::StatusOr<BucketCounts> BackupFile::count_records() {
+  BucketCounts counts;
+  const absl::Status status = read([&counts](const JsonLine& line) {
+    if (const auto* record = std::get_if<Record>(&line)) ++counts[record->bucket];
     return true;
   });
-  if (!status.ok() || records == summary_.records) return status;
-  return corrupt(absl::StrCat("it has ", records, " records instead of ", summary_.records));
+  if (!status.ok()) return status;
+  return counts;
 }
 
 absl::Status BackupFile::read(absl::FunctionRef<bool(JsonLine&)> visit) {

@@ -1,8 +1,9 @@
 // The file of a backup: the lines of `kv export --all` as gzip, followed by a seal.
 //
-// The seal is an empty gzip member, so zcat and `kv import` skip it. Its comment is a newline, the
-// summary as JSON, a newline, and the SHA-256 of all bytes before, in hex. The CRC of gzip alone
-// would miss changes of headers and padding.
+// The seal is an empty gzip member, so zcat and `kv import` skip it. Its comment has three lines:
+// the number of records in each bucket as JSON, the rest of the summary as JSON, and the SHA-256 of
+// all bytes before, in hex. The CRC of gzip alone would miss changes of headers and padding.
+// Earlier versions leave the first line empty, and do not read it.
 //
 // Not thread-safe.
 #pragma once
@@ -15,7 +16,9 @@
 #include <cstdint>
 #include <fstream>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "client/cli/records/json_lines.h"
@@ -23,10 +26,14 @@
 
 namespace kv::cli {
 
+// The number of records in each bucket that has any, by its name.
+using BucketCounts = std::map<std::string, std::uint64_t>;
+
 struct BackupSummary {
   std::string cluster{};
   absl::Time began{};  // by the clock of the machine that made it
   std::uint64_t records = 0;
+  std::optional<BucketCounts> buckets{};  // The seals of earlier versions lack them.
 };
 
 class BackupWriter : public std::streambuf {
@@ -62,7 +69,8 @@ class BackupFile {
   std::uint64_t bytes() const { return bytes_; }
 
   absl::Status verify_checksum();
-  absl::Status verify();  // also parses and counts the records
+  absl::Status verify();                         // also parses and counts the records
+  absl::StatusOr<BucketCounts> count_records();  // Reads the whole file.
 
   // Each starts at the first line. `visit` returns false to stop.
   absl::Status read(absl::FunctionRef<bool(JsonLine&)> visit);

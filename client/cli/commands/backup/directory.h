@@ -25,11 +25,6 @@ ListedBackup describe_backup(const std::string& path);
 // The oldest first.
 absl::StatusOr<std::vector<ListedBackup>> list_backups(const std::string& directory);
 
-// Whether so much is gone that the cluster may have been emptied by mistake.
-inline bool has_shrunk(const BackupSummary& older, const BackupSummary& newer) {
-  return older.records > 2 * newer.records;
-}
-
 // Adds one file to a directory, and locks that for as long as it lives. The file is hidden until
 // publish(), and is removed without it. Not thread-safe.
 class PendingBackup {

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 
 #include "client/cli/commands/backup/directory.h"
+#include "client/cli/commands/backup/lifted_limits.h"
+#include "client/cli/commands/backup/losses.h"
 #include "client/cli/commands/cluster/scale_bucket.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/import/importer.h"
@@ -15,16 +18,25 @@
 namespace kv::cli {
 namespace {
 
-// Of a directory the newest, unless that is likely to be the wrong one.
-absl::StatusOr<std::string> choose_backup(const std::string& path) {
+// The function libraries of Redis clients are the fields of one hash in this bucket.
+constexpr char kLibrariesBucket[] = "redis-functions";
+
+bool holds_libraries(const client::Bucket& bucket) {
+  return bucket.name == kLibrariesBucket && bucket.policy == "redis";
+}
+
+// Returns `path` if it is a file. Of a directory it returns the newest backup, unless that is likely
+// to be the wrong one. `only` names the one bucket to restore, or is empty.
+absl::StatusOr<std::string> choose_backup(const std::string& path, const std::string& only,
+                                          const Options& options, Console& console) {
   std::error_code unused;
   if (!std::filesystem::is_directory(path, unused)) return path;
-  const auto all = list_backups(path);
+  auto all = list_backups(path);
   if (!all.ok()) return all.status();
   if (all->empty()) return absl::NotFoundError("there is no backup in " + path);
   const auto& newest = all->back().summary;
   if (!newest.ok()) return newest.status();
-  const auto doubt = [&path](const char* what) {
+  const auto doubt = [&path](const std::string& what) {
     return absl::InvalidArgumentError(
         absl::StrCat(what, ". Name one of the files that kv backup ls ", path, " shows"));
   };
@@ -32,9 +44,16 @@ absl::StatusOr<std::string> choose_backup(const std::string& path) {
     if (!older.summary.ok()) continue;
     if (older.summary->cluster != newest->cluster)
       return doubt("the directory has backups of several clusters");
-    if (has_shrunk(*older.summary, *newest))
+    if (only.empty() && has_shrunk(older.summary->records, newest->records))
       return doubt("the newest backup has less than half the records of an older one");
   }
+  if (!only.empty() && all->size() > 1) add_missing_counts(*all);
+  std::string lost;
+  for (const BucketLoss& loss : find_losses(*all)) {
+    if (only.empty()) console.err << remark_line("warning: " + loss.text(), options.output);
+    if (loss.bucket == only) absl::StrAppend(&lost, lost.empty() ? "" : "; ", loss.text());
+  }
+  if (!lost.empty()) return doubt(lost);
   return all->back().path;
 }
 
@@ -119,7 +138,7 @@ class RestoreCommand : public ClientCommand {
       failure.message = absl::StrCat("nothing is restored: ", failure.message);
       return report(failure, false, options.output, console);
     };
-    absl::StatusOr<TextSource> source = open_backup();
+    absl::StatusOr<TextSource> source = open_backup(options, console);
     if (!source.ok())
       return reject({.code = absl::StatusCode::kInvalidArgument,
                      .message = std::string(source.status().message())});
@@ -133,11 +152,22 @@ class RestoreCommand : public ClientCommand {
       }
       if (failure.has_value()) return reject(*failure);
     }
+    LiftedLimits limits(options, client, console);
+    if (const auto failure = inspect_target(limits, options, client); failure.has_value())
+      return reject(*failure);
     console.err << remark_line("restoring " + path_, options.output);
     settings_.reading.format = RecordFormat::kJson;
-    settings_.select = [this](JsonLine& line) { return select(line); };
+    settings_.select = [this](JsonLine& line) { return select(line) && !skip_library(line); };
     Importer importer(source->text(), settings_, options, client, console);
-    const ExitCode code = importer.run();
+    limits.lift();  // The importer catches Ctrl-C, so the limits are also put back after that.
+    ExitCode code = importer.run();
+    if (const ExitCode limited = limits.put_back(); code != kInterrupted)
+      code = worse(code, limited);
+    if (!changed_libraries_.empty())
+      console.err << remark_line(
+          "these function libraries have changed since the backup, and keep their current code: " +
+              joined(changed_libraries_),
+          options.output);
     lock.reset();  // before the users can make a login necessary
     if (!only_.empty() || code == kInterrupted || importer.ended_early_at().has_value())
       return code;
@@ -147,8 +177,8 @@ class RestoreCommand : public ClientCommand {
  private:
   bool resumes() const { return settings_.reading.skip > 0; }
 
-  absl::StatusOr<TextSource> open_backup() {
-    const absl::StatusOr<std::string> path = choose_backup(path_);
+  absl::StatusOr<TextSource> open_backup(const Options& options, Console& console) {
+    const absl::StatusOr<std::string> path = choose_backup(path_, only_, options, console);
     if (!path.ok()) return path.status();
     path_ = *path;
     file_ = BackupFile::open(path_);
@@ -212,13 +242,45 @@ class RestoreCommand : public ClientCommand {
     return record != nullptr && record->key.starts_with(prefix_) && redirect(record->bucket);
   }
 
+  // Returns true if the line is a function library that the cluster already has.
+  bool skip_library(const JsonLine& line) {
+    const auto* record = std::get_if<Record>(&line);
+    if (record == nullptr || record->bucket != kLibrariesBucket || !record->leaf.has_value())
+      return false;
+    const auto found = libraries_.find(record->leaf->path);
+    if (found == libraries_.end()) return false;
+    if (found->second != record->value) changed_libraries_.push_back(found->first.back());
+    return true;
+  }
+
+  // Reads what FLUSHALL leaves behind: size limits and function libraries.
+  std::optional<client::Failure> inspect_target(LiftedLimits& limits, const Options& options,
+                                                client::Client& client) {
+    const auto buckets = client.buckets(options.timeout, options.level);
+    if (!buckets.ok()) return buckets.failure();
+    for (client::Bucket& saved : settings_.buckets) {
+      const auto target = std::ranges::find(*buckets, saved.name, &client::Bucket::name);
+      if (target != buckets->end()) limits.plan(saved, *target);
+    }
+    if (!only_.empty() || std::ranges::none_of(*buckets, holds_libraries)) return std::nullopt;
+    const client::ScanOptions all{
+        .bucket = kLibrariesBucket, .level = options.level, .timeout = options.timeout};
+    const auto scanned = client.scan(all, [this](client::ScanEntry&& entry) {
+      if (entry.leaf.has_value() && !entry.leaf->path.empty() && !entry.values.empty())
+        libraries_[entry.leaf->path] = std::move(entry.values.front());
+      return true;
+    });
+    return scanned.ok() ? std::nullopt : std::optional(scanned.failure());
+  }
+
   // An import into existing keys would overwrite values and add to counters.
   std::optional<client::Failure> check_target(const Options& options,
                                               client::Client& client) const {
     const auto buckets = client.buckets(options.timeout, options.level);
     if (!buckets.ok()) return buckets.failure();
     for (const client::Bucket& bucket : *buckets) {
-      if (only_.empty() ? bucket.name == kScaleBucket : bucket.name != into_) continue;
+      const bool may_have_keys = bucket.name == kScaleBucket || holds_libraries(bucket);
+      if (only_.empty() ? may_have_keys : bucket.name != into_) continue;
       if (!prefix_.empty() && bucket.max_bytes > 0)
         return occupied(absl::StrCat("bucket \"", bucket.name,
                                      "\" has a size limit, so live keys could be displaced"));
@@ -258,6 +320,8 @@ class RestoreCommand : public ClientCommand {
   Flag has_into_;
   absl::StatusOr<BackupFile> file_;
   client::UserList users_;
+  std::map<std::vector<std::string>, std::string> libraries_;  // The cluster's code, by leaf path.
+  std::vector<std::string> changed_libraries_;  // The names of those that differ from the backup's.
   ImportSettings settings_;
 };
 
@@ -267,12 +331,13 @@ CommandEntry restore_command() {
   constexpr const char* kHelp = R"help(
 Restores a file of kv backup: buckets, keys and users. The cluster may have any
 number of nodes, but no keys. The checksum is verified first, so a corrupt file
-changes nothing.
+changes nothing. Existing users and function libraries stay as they are.
 
 --only restores one bucket into a cluster that is in use, and creates the bucket
 if it is missing. It must have no keys, or none that begin with --prefix. Do not
 write to those keys until the restore has ended. To merge a backup into existing
-keys, use kv import.
+keys, use kv import. If the bucket has lost most of its records in the newest
+backup of a directory, you must name the file.
 
 After Ctrl-C or a failure, the restore prints the --skip N that continues it.
 See also docs/backup.md.

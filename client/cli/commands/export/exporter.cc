@@ -218,6 +218,7 @@ class ExportScan {
       const std::uint64_t before = exporter.records();
       exporter.begin_bucket(bucket.name, bucket.policy == kRedis);
       auto failure = write_bucket(bucket.name, options, client, exporter);
+      if (settings_.on_bucket) settings_.on_bucket(bucket.name, exporter.records() - before);
       if (!failure.has_value()) continue;
       if (failure->code == absl::StatusCode::kNotFound) {
         exporter.remark(absl::StrCat("bucket \"", bucket.name,

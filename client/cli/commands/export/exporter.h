@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -16,6 +17,8 @@ struct ExportSettings {
   std::string prefix{};
   RecordFormat format = RecordFormat::kJson;
   bool prints_summary = true;
+  // With `all`, this is called after each bucket, with the number of its records.
+  std::function<void(const std::string& bucket, std::uint64_t records)> on_bucket{};
 };
 
 // Returns how many records there are. It ends early if the output fails: the caller checks that.

@@ -19,6 +19,11 @@ bool has_limit(const client::Bucket& bucket) {
   return bucket.max_bytes > 0 || !bucket.eviction.empty();
 }
 
+// A restore that was killed while it had lifted the limit leaves only the eviction policy behind.
+bool has_own_limit(const client::Bucket& target, const client::Bucket& saved) {
+  return has_limit(target) && (target.max_bytes > 0 || target.eviction != saved.eviction);
+}
+
 }  // namespace
 
 std::optional<client::Failure> Targets::load() {
@@ -49,7 +54,8 @@ std::optional<client::Failure> Targets::obstacle(const client::Bucket& wanted) {
   }
   client::Bucket same = there->second;
   same.n = wanted.n;
-  same.spread = wanted.spread;                      // a database takes the keys of either kind
+  same.spread = wanted.spread;  // a database takes the keys of any layout
+  same.slots = wanted.slots;
   same.lasting_counters = wanted.lasting_counters;  // matters only to the lines of counters
   same.max_bytes = wanted.max_bytes;
   same.eviction = wanted.eviction;
@@ -73,7 +79,7 @@ std::vector<client::Failure> Targets::make(const std::vector<client::Bucket>& wa
   for (const client::Bucket& bucket : wanted) {
     // A database that has a limit of its own keeps that.
     const auto there = buckets_.find(bucket.name);
-    if (has_limit(bucket) && (there == buckets_.end() || !has_limit(there->second)))
+    if (has_limit(bucket) && (there == buckets_.end() || !has_own_limit(there->second, bucket)))
       limited_.push_back(bucket);
     if (there != buckets_.end()) continue;
     const client::Result<client::Bucket> made = client_.create_bucket(bucket, options_.timeout);
