@@ -37,7 +37,7 @@ class RangeAnswer {
     if (!life.ok()) return life.status();
     if (life->has_ended()) {
       storage::Bucket database{PolicyKind::kRedis, std::string(storage::bucket_of(leaf))};
-      database.is_single_partition = !layout::is_in_sharded_database(leaf);
+      database.layout = storage::layout_of(leaf);
       KeyView key(keyspace_, view_, now_, database, storage::collection_of(leaf));
       // A key that has expired as a whole is returned as it last was, so that deletes can find it.
       if (key.is_expired()) {

@@ -411,6 +411,30 @@ class ThreeNodes(Case):
         self.nodes.kv("backup", self.dir, at="n2")
         eventually(lambda: all(began <= last_backup(self.nodes, node) for node in self.nodes.ids), "the second time")
 
+    def test_a_restore_converts_a_database_to_slots_and_a_backup_keeps_them(self) -> None:
+        def records() -> list[str]:
+            return sorted(self.nodes.kv("--bucket", "redis0", "export").stdout.splitlines())
+
+        client = self.nodes.redis("n1")
+        client.mset({"": "empty", "{tag}a": 1, "{tag}b": 2} | {f"k{number}": number for number in range(400)})
+        client.rpush("list", *range(1000))  # This exceeds one partition's share of the limit.
+        client.expire("list", 10000)
+        client.xadd("stream", {"f": "v"})
+        client.config_set("maxmemory", 100_000, "maxmemory-policy", "allkeys-lru")
+        before, file = records(), self.backup()
+        client.flushdb()
+        self.nodes.kv("bucket", "drop", "redis0", "--yes")
+        self.nodes.kv("bucket", "create", "redis0", "--policy", "redis", "--slots")
+        self.ends(0, "limit of redis0 is not restored", "restore", file, "--only", "redis0")
+        self.assertEqual(records(), before)
+        with Nodes(1, SMALL) as target:
+            target.kv("restore", self.backup())
+            self.assertEqual(contents(target), contents(self.nodes))
+            for nodes in self.nodes, target:
+                client = nodes.redis("n1")
+                self.assertEqual(client.execute_command("CLIENT LAYOUT"), "slots")
+                self.assertEqual([client.dbsize(), client.get(""), client.llen("list")], [405, "empty", 1000])
+
     def test_all_kinds_of_data_come_back(self):
         kv, client = self.nodes.kv, self.nodes.redis("n1", client_name="@all", decode_responses=False)
         for policy in "lww", "fww", "siblings", "counter", "max", "min", "set", "strict":

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/core/testing/cluster.h"
-#include "node/redis/table/commands.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/storage/collections.h"
 #include "node/strict/fence_floor.h"
 

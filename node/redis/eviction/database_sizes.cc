@@ -41,13 +41,13 @@ DatabaseSizes::Database* DatabaseSizes::find(std::string_view name) {
 
 bool DatabaseSizes::is_in(const Database& database, Partition partition) const {
   const storage::Bucket& bucket = database.limit.database;
-  if (!bucket.is_single_partition) return partition.value < ring_.partitions();
+  if (!bucket.is_single_partition()) return partition.value < ring_.partitions();
   return partition == ring_.partition_of(storage::placement_of(storage::prefix_of(bucket, "any")));
 }
 
 std::uint64_t DatabaseSizes::share_of(const SizeLimit& limit) const {
-  return limit.database.is_single_partition ? limit.max_bytes
-                                            : limit.max_bytes / ring_.partitions();
+  return limit.database.is_single_partition() ? limit.max_bytes
+                                              : limit.max_bytes / ring_.partitions();
 }
 
 SizeCount& DatabaseSizes::count_of(Database& database, const Keyspace& keyspace, WallMs now) {

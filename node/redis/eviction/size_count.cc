@@ -85,7 +85,7 @@ void SizeCount::catch_up(const Keyspace& keyspace, WallMs now) {
 void SizeCount::on_resize(std::string_view storage_key, const LeafWatch::Resize& resize) {
   if (!storage_key.starts_with(ranges_->all().from)) return;
   if (!storage::is_strict(storage_key)) {
-    if (layout::is_in_sharded_database(storage_key) == database_.is_single_partition) return;
+    if (storage::layout_of(storage_key) != database_.layout) return;
     if (layout::is_lazy_delete(storage_key))
       return on_change_of_key(storage::collection_prefix(storage_key), resize.after > 0);
   }
@@ -145,7 +145,7 @@ absl::Status SizeCount::add_key(const DatabaseView& keys, std::span<const Item> 
     return absl::OkStatus();
   }
   // What a dropped database of the other kind has left behind.
-  if (layout::is_in_sharded_database(first.key) == database_.is_single_partition) {
+  if (storage::layout_of(first.key) != database_.layout) {
     for (const Item& leaf : leaves) survey.size.stored += bytes_of_leaf(leaf);
     return absl::OkStatus();
   }

@@ -19,7 +19,7 @@ class TtlRegions {
  public:
   explicit TtlRegions(std::size_t leaves_at_once = 2048)
       : eu(0, 2, leaves_at_once), us(1, 2, leaves_at_once) {
-    eu.bucket().is_single_partition = us.bucket().is_single_partition = true;
+    eu.bucket().layout = us.bucket().layout = BucketLayout::kSingle;
   }
 
   void use_format(std::uint32_t format) {

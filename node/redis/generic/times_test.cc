@@ -178,7 +178,7 @@ class Pair {
   void use(std::uint32_t format) {
     for (Database& db : both_) {
       db.replica()->use_format(format, format);
-      db.bucket().is_single_partition = true;
+      db.bucket().layout = BucketLayout::kSingle;
     }
   }
   void pass(std::int64_t ms, bool are_connected) {

@@ -144,8 +144,8 @@ class Operations {
   void write(ClientWrite write, std::optional<Session> session, WriteDone done) const;
   void write_strict(ClientWrite write, const std::optional<Session>& session, WriteDone done) const;
 
-  void take_parts(const storage::Bucket& bucket, Level level, std::optional<Partition> at_primary,
-                  Instant deadline, const SnapshotDone& done) const;
+  void take_parts(const storage::Bucket& bucket, Level level, Instant deadline,
+                  const SnapshotDone& done) const;
   void release_parts(const BucketSnapshot& snapshot, Instant deadline) const;
 
   // In buckets of policy custom (operations_merged.cc); of all others the same callback.

@@ -25,6 +25,11 @@ ClientScan about_snapshot(SnapshotUse use, Partition first, std::size_t index, I
   return {0, partition, "-", "-", 1, 1, Level::kOne, deadline, use};
 }
 
+bool holds_redis_keys(const Ring& ring, const storage::Bucket& bucket, Partition partition) {
+  if (!bucket.is_single_partition()) return bucket.policy == PolicyKind::kRedis;
+  return partition == ring.partition_of(storage::placement_of(bucket, "any"), bucket.n);
+}
+
 // One in each partition of the bucket.
 std::map<Partition, std::string> floor_keys(const Ring& ring, const storage::Bucket& bucket) {
   std::map<Partition, std::string> keys;
@@ -45,23 +50,17 @@ v1::Failure floor_failure(const WriteResult& result, Hlc floor) {
 
 }  // namespace
 
-// Only the primary of a Redis database knows when no command is half done. ONE asks for what this node has.
 void Operations::take_snapshot(const v1::TakeSnapshotRequest& request, Instant deadline,
                                SnapshotDone done) const {
   const Level level = to_level(request.level());
   buckets_.find(request.bucket(), deadline,
                 [=, this](const storage::Bucket& bucket, const v1::Failure& unknown) {
                   if (unknown.code() != 0) return done({}, unknown);
-                  std::optional<Partition> at_primary;
-                  if (bucket.is_single_partition && level != Level::kOne)
-                    at_primary = ring_.partition_of(
-                        storage::placement_of(storage::prefix_of(bucket, "")), bucket.n);
-                  take_parts(bucket, level, at_primary, deadline, done);
+                  take_parts(bucket, level, deadline, done);
                 });
 }
 
-void Operations::take_parts(const storage::Bucket& bucket, Level level,
-                            std::optional<Partition> at_primary, Instant deadline,
+void Operations::take_parts(const storage::Bucket& bucket, Level level, Instant deadline,
                             const SnapshotDone& done) const {
   const auto finish = [this, done, deadline, is_strict = bucket.policy == PolicyKind::kStrict](
                           const TakenSnapshot& taken, const v1::Failure& failure) {
@@ -81,7 +80,9 @@ void Operations::take_parts(const storage::Bucket& bucket, Level level,
   for (std::size_t i = 0; i < partitions; ++i) {
     ClientScan scan = about_snapshot(SnapshotUse::kTake, first, i, deadline);
     scan.level = level;
-    if (scan.partition == at_primary) scan.use = SnapshotUse::kTakeAtPrimary;
+    // Only the primary knows when no command is half done. ONE asks for what this node has.
+    if (level != Level::kOne && holds_redis_keys(ring_, bucket, scan.partition))
+      scan.use = SnapshotUse::kTakeAtPrimary;
     const auto answer = [all, i](const ClientReadReply& reply) {
       if (reply.code != absl::StatusCode::kOk) return all->fail(to_failure(reply));
       all->add([&](TakenSnapshot& taken) {
