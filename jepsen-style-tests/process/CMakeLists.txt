@@ -48,6 +48,7 @@ foreach(script IN ITEMS
     cli/locks
     consistency/levels
     operations/safe_to_stop
+    redis_api/even_primaries
     redis_api/field_ttls
     redis_api/functions
     redis_api/large_replies

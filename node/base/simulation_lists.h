@@ -137,6 +137,7 @@
   X(kPrimaryBegins, "a node became the primary of a partition")                                  \
   X(kEpochOpened, "a majority promised an epoch, and its primary had their writes")              \
   X(kCommandFenced, "a command was not acknowledged, because its epoch had ended")               \
+  X(kPrimaryReturns, "a primary handed a sharded partition back to its owner")                   \
   X(kPrimaryHandsOver, "a primary handed over")                                                  \
   X(kTimelineOpened, "a replica opened a timeline")                                              \
   X(kOtherTimelineRefused, "writes from another timeline were dropped")                          \

@@ -15,6 +15,8 @@ using Reason = election::Resignation::Reason;
 constexpr std::int64_t kMeetMs = 1000;
 constexpr std::int64_t kAskAgainMs = 100;
 constexpr std::int64_t kThroughMs = 200;
+// An owner that has not stood for election by then has declined after all.
+constexpr std::int64_t kReturningMs = 1000;
 // A connection that broke while both nodes run is back by then.
 constexpr std::int64_t kReconnectsMs = 600;
 // Fewer writes are fetched as quickly as another node is asked to be the primary.
@@ -43,7 +45,8 @@ std::optional<NodeIndex> Election::of(Step& step, Partition partition, bool can_
   State& state = states_[partition];
   // It would not have sent the command on.
   if (sender.has_value() && state.primary == sender) state.primary.reset();
-  if (sender.has_value() && state.through == sender) state.through.reset();
+  if (sender.has_value() && state.through == sender && state.returning_until <= step.now.mono)
+    state.through.reset();
   if (state.primary == self()) {
     if (can_be_here) return self();
     hand_over(step, partition, state);
@@ -332,6 +335,7 @@ void Election::follow(Partition partition, State& state, NodeIndex primary, std:
   state.has_begun = has_begun;
   state.term = term;
   state.through.reset();
+  state.returning_until = {};
   state.is_asking = false;
   asking_.erase(partition);
 }
@@ -414,6 +418,21 @@ bool Election::yield_to_stand_in(Step& step, Partition partition) {
   if (!node.has_value() || !is_here(partition)) return false;
   hand_over(step, partition, states_.at(partition), node);
   return true;
+}
+
+std::optional<NodeIndex> Election::owner_to_return_to(Step& step, Partition partition) {
+  if (!is_here(partition) || !is_willing() || !replicas_.contains(partition) ||
+      peer_states_.ring.move_of(partition) != nullptr || must_wait(partition))
+    return std::nullopt;
+  const std::optional<NodeIndex> owner = next(step, partition, true, {}, false);
+  return owner == self() ? std::nullopt : owner;
+}
+
+// Commands that the owner has already forwarded must not make this node a candidate again.
+void Election::return_to(Step& step, Partition partition, NodeIndex owner) {
+  State& state = states_.at(partition);
+  hand_over(step, partition, state, owner);
+  state.through_until = state.returning_until = after_ms(step.now.mono, kReturningMs);
 }
 
 std::vector<Partition> Election::leave(Step& step) {
@@ -551,7 +570,7 @@ void Election::on_candidacy(Step& step, NodeIndex from, Partition partition, Sta
     follow(partition, state, from, std::max(state.term, term), is_primary);
     if (here.is_finishing) return;  // it asks again
     if (is_low_on_disk_) say(step, {from}, partition, resignation());
-    const bool is_eligible = here.takes_writes && !has_left_ && !is_low_on_disk_;
+    const bool is_eligible = here.takes_writes && is_willing();
     return say(step, {from}, partition, election::Consent{round, is_eligible});
   }
   say(step, {from}, partition,

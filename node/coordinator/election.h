@@ -1,11 +1,11 @@
-// Elects the primary of a partition: the node that executes its read-modify-write commands, and in
-// a single-partition database all writes.
+// Elects the primary of a partition: the node that orders the commands of its Redis databases.
 //
 // There is one at a time while the replicas reach each other. It changes only when it has gone or
 // hands over. A candidate asks all replicas that it reaches. Each reports its clock, and objects if
 // it still reaches another primary. The candidate begins when all have answered and it has their
 // writes: no timer ends that wait, only the loss of the replica. A candidate that is far behind
-// names the replica that has most instead. So a node that returns takes nothing away.
+// names the replica that has most instead. So a node that returns takes nothing away; it gets
+// its share of sharded databases back later (primary_balancer.h).
 //
 // If the network splits, each side has a primary. When two meet, the one that most replicas had
 // agreed to continues, and the other hands over. Epochs (epochs.h) ensure that only one of them
@@ -88,6 +88,14 @@ class Election {
   // Hands over to that replica if this node is the primary, and returns whether it did.
   bool yield_to_stand_in(Step& step, Partition partition);
 
+  // If this node is the settled primary of a partition that is not moving, returns the first replica
+  // of this region that precedes it in the list and can take commands, if there is one.
+  std::optional<NodeIndex> owner_to_return_to(Step& step, Partition partition);
+  // Hands over to that replica.
+  void return_to(Step& step, Partition partition, NodeIndex owner);
+  // Returns false if this node is stopping or low on disk.
+  bool is_willing() const { return !has_left_ && !is_low_on_disk_; }
+
   // Hands over everything, and says what that was: the node is about to stop.
   std::vector<Partition> leave(Step& step);
   bool has_left() const { return has_left_; }
@@ -115,6 +123,8 @@ class Election {
     // Who says that it reaches the primary where this node does not.
     std::optional<NodeIndex> through{};
     Instant through_until{};
+    // Until then `through` is an owner that this node has handed over to, and that may not know yet.
+    Instant returning_until{};
     // While this node asks whether it may be the primary, or the only one.
     bool is_asking = false;
     bool is_primary = false;  // it was one before it asked

@@ -27,6 +27,8 @@ constexpr char kConsent[] = "home: yes";
 constexpr char kObjection[] = "home: no";
 constexpr char kResignation[] = "home: no more";
 constexpr char kCheck[] = "home: are you";
+constexpr char kOffer[] = "home: offer";
+constexpr char kAcceptance[] = "home: accept";
 constexpr char kClaim[] = "home: claim";
 constexpr char kPromise[] = "home: promise";
 constexpr char kPublished[] = "publish";
@@ -58,6 +60,12 @@ Words words_of(const election::Resignation& said) {
   return words;
 }
 Words words_of(const election::Check&) { return {kCheck}; }
+Words words_of(const election::Offer& said) {
+  return {kOffer, std::to_string(said.round), std::to_string(said.reached)};
+}
+Words words_of(const election::Acceptance& said) {
+  return {kAcceptance, std::to_string(said.round)};
+}
 Words words_of(const election::Claim& said) {
   return {kClaim, std::to_string(said.epoch), said.wants_durable ? "1" : "0"};
 }
@@ -85,6 +93,8 @@ std::optional<election::Body> election_in(const Words& words) {
   if (name == kConsent) return election::Consent{round(), number(2) == 1};
   if (name == kObjection) return election::Objection{round(), number(2), text(3)};
   if (name == kCheck) return election::Check{};
+  if (name == kOffer) return election::Offer{round(), static_cast<std::uint64_t>(number(2))};
+  if (name == kAcceptance) return election::Acceptance{round()};
   const auto epoch = [&](std::size_t at) {
     return static_cast<Epoch>(std::max<std::int64_t>(number(at), 0));
   };

@@ -80,8 +80,22 @@ struct Promise {
   bool operator==(const Promise&) const = default;
 };
 
-using Body =
-    std::variant<Announcement, Candidacy, Consent, Objection, Resignation, Check, Claim, Promise>;
+// The primary asks whether the partition's owner could take over
+// (node/coordinator/primary_balancer.h).
+struct Offer {
+  std::uint64_t round = 0;
+  std::uint64_t reached = 0;  // A bit for each replica that the sender reaches.
+  bool operator==(const Offer&) const = default;
+};
+
+// Answers an Offer. It commits neither node to anything.
+struct Acceptance {
+  std::uint64_t round = 0;
+  bool operator==(const Acceptance&) const = default;
+};
+
+using Body = std::variant<Announcement, Candidacy, Consent, Objection, Resignation, Check, Claim,
+                          Promise, Offer, Acceptance>;
 
 }  // namespace election
 

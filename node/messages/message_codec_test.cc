@@ -488,6 +488,8 @@ TEST(MessageCodec, ElectionsAndPublicationsTravelAsTheCommandsOfReleasedNodes) {
       {said(election::Resignation{Reason::kStopping}), {"home: no more", "1"}},
       {said(election::Resignation{Reason::kLowDisk, "n2"}), {"home: no more", "2", "n2"}},
       {said(election::Check{}), {"home: are you"}},
+      {said(election::Offer{3, 7}), {"home: offer", "3", "7"}},
+      {said(election::Acceptance{3}), {"home: accept", "3"}},
       {said(election::Claim{4, true}), {"home: claim", "4", "1"}},
       {said(election::Promise{4, 5, election::Promise::Verdict::kTooLow, false, true, true}),
        {"home: promise", "4", "5", "2", "0", "1", "1"}},

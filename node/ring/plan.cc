@@ -92,6 +92,14 @@ bool is_same_set(Places a, Places b) {
   return a == b;
 }
 
+// Returns the first of `places` in each region. Primaries return to these members.
+std::map<std::string, std::uint16_t> owners_among(const Topology& topology, const Places& places) {
+  std::map<std::string, std::uint16_t> owners;
+  for (const std::uint16_t place : places)
+    owners.try_emplace(topology.members[place].region, place);
+  return owners;
+}
+
 // Replicas that are to be made.
 std::uint64_t copies_of(const Places& from, const Places& to) {
   return static_cast<std::uint64_t>(std::count_if(to.begin(), to.end(), [&](std::uint16_t place) {
@@ -218,7 +226,10 @@ void begin_moves(Topology& next) {
     }
     Places& from = next.replicas[p];
     if (from.empty()) from = to[p];  // a key space that nobody has used
-    if (is_same_set(from, to[p])) continue;
+    // A new owner alone copies nothing, but needs a move: the first replica also decides conditions.
+    const bool changes_owner = next.format >= kOrderFormat && p != next.partitions &&
+                               owners_among(next, from) != owners_among(next, to[p]);
+    if (is_same_set(from, to[p]) && !changes_owner) continue;
     next.plan.copies += copies_of(from, to[p]);
     next.moves.push_back(
         {static_cast<std::uint16_t>(p), Phase::kCopying, next.version, std::move(to[p])});

@@ -58,6 +58,18 @@ std::vector<std::size_t> loads(const Topology& topology) {
   return held;
 }
 
+TEST(Plan, AllNodesOwnEquallyManyPartitionsAfterEveryChange) {
+  Topology topology = upgraded(first(3), kOrderFormat);
+  MemberChange removal;
+  removal.removes = {"n2", "n5"};
+  for (const MemberChange& change : {add({"n4"}), add({"n5", "n6"}), removal, add({"n7"})}) {
+    topology = ended(begun(topology, change));
+    std::vector<std::size_t> owned(topology.members.size());
+    for (std::size_t p = 0; p < topology.partitions; ++p) ++owned[topology.replicas[p].front()];
+    EXPECT_LE(std::ranges::max(owned), std::ranges::min(owned) + 1) << owned.size() << " nodes";
+  }
+}
+
 TEST(Plan, ANodeThatIsAddedTakesItsShareAndNothingElseMoves) {
   const Topology before = first(5);
   const auto plan = planned(before, add({"n6"}));

@@ -215,7 +215,11 @@ NearNodes Ring::near(const std::vector<NodeIndex>& list, NodeIndex node) const {
 }
 
 Partition Ring::partition_of(std::string_view storage_key, std::uint32_t bucket_n) const {
-  const std::uint64_t place = stable_hash(storage_key) & (partitions() - 1);
+  return partition_of(KeyPlacement{stable_hash(storage_key)}, bucket_n);
+}
+
+Partition Ring::partition_of(KeyPlacement placement, std::uint32_t bucket_n) const {
+  const std::uint64_t place = placement.among(partitions());
   return Partition{static_cast<std::uint16_t>(first_partition(bucket_n).value + place)};
 }
 

@@ -24,6 +24,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/status/statusor.h"
 #include "node/base/mutex.h"
+#include "node/base/placement.h"
 #include "node/base/types.h"
 #include "node/ring/preference.h"
 #include "node/ring/topology.h"
@@ -108,6 +109,8 @@ class Ring {
 
   // `storage_key`: the whole key as stored, bucket included; `bucket_n`: of its bucket, as above.
   Partition partition_of(std::string_view storage_key, std::uint32_t bucket_n = 0) const;
+  // The same for a key that its bucket's layout places (storage::placement_of).
+  Partition partition_of(KeyPlacement placement, std::uint32_t bucket_n = 0) const;
 
   // Who answers for the partition, the preferred first. Of a partition that nobody holds: none.
   const std::vector<NodeIndex>& replicas(Partition partition) const;

@@ -23,6 +23,7 @@ CommandExecutor::CommandExecutor(const PeerStates& peer_states, Replicas& replic
       router_(router),
       max_pending_(max_pending),
       election_(peer_states, replicas, router),
+      balancer_(peer_states, replicas, router, election_),
       promises_(peer_states, replicas, router),
       epochs_(peer_states, replicas, router, election_, promises_),
       runner_(peer_states, replicas, hlc, leaves, rng, debts.limited(std::move(run_script)), orders,
@@ -56,11 +57,11 @@ std::optional<ClientGet> CommandExecutor::start(Step& step, ClientCommand comman
     return std::nullopt;
   }
   CommandTask task(std::move(command));
-  size_limiter_.route_by_limit(task);
   if (is_overloaded(task)) {
     replies_.answer(step, task, unavailable(kTooMany));
     return std::nullopt;
   }
+  note_layout(task);
   return dispatcher_.submit_from_client(step, std::move(task));
 }
 
@@ -91,6 +92,11 @@ bool CommandExecutor::is_overloaded(const CommandTask& task) const {
   return pending() >= max_pending_ && task.connection == 0 && !task.is_paced;
 }
 
+void CommandExecutor::note_layout(const CommandTask& task) {
+  if (!task.is_single_partition() && uses_transactional_keys(task))
+    balancer_.note_sharded(task.partition);
+}
+
 // ---- Messages of other nodes --------------------------------------------------------------------
 
 std::optional<ClientGet> CommandExecutor::on_request(Step& step, NodeIndex from,
@@ -111,7 +117,7 @@ std::optional<ClientGet> CommandExecutor::on_request(Step& step, NodeIndex from,
                     .deadline = arrival->deadline,
                     .level = request.level,
                     .after = std::move(request.after),
-                    .is_single_partition = request.is_single_partition,
+                    .layout = request.layout,
                     .grant = std::move(request.grant),
                     .may_be_stale = !request.needs_primary,
                     .durability = request.durability,
@@ -120,11 +126,11 @@ std::optional<ClientGet> CommandExecutor::on_request(Step& step, NodeIndex from,
                    from);
   task.follows = request.follows;
   task.is_passed_on = request.is_passed_on;
-  size_limiter_.route_by_limit(task);
   if (task.writes && arrival->is_stale) {
     replies_.answer(step, task, unavailable("the node stalled"));
     return std::nullopt;
   }
+  note_layout(task);
   return dispatcher_.submit_from_peer(step, std::move(task));
 }
 
@@ -163,10 +169,18 @@ void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partitio
     epochs_.on_promise(step, from, partition, *promise, message.has);
     return acknowledgements_.on_confirmed(step, from, partition, message.has, promise->is_durable);
   }
+  const bool takes_writes = placement_.may_write_here(step, partition);
+  if (const auto* offer = std::get_if<election::Offer>(&message.body)) {
+    if (takes_writes) balancer_.on_offer(step, from, partition, *offer);
+    return;
+  }
   const bool is_finishing =
       key_locks_.is_writing_parts(partition) || epochs_.is_finishing(step.now.mono, partition);
-  election_.on_message(step, from, partition, message,
-                       {placement_.may_write_here(step, partition), is_finishing});
+  const auto* acceptance = std::get_if<election::Acceptance>(&message.body);
+  if (acceptance == nullptr)
+    election_.on_message(step, from, partition, message, {takes_writes, is_finishing});
+  else if (!balancer_.on_acceptance(step, from, partition, *acceptance, message.has, is_finishing))
+    return;
   lanes_.mark_all_ready();
   resume(step, false);
 }
@@ -249,6 +263,7 @@ void CommandExecutor::expire(Step& step) {
   election_.note_disk_space(step, runner_.is_low_on_disk());
   runner_.begin_turn();
   election_.tick(step);
+  balancer_.tick(step);
   serve_reads(step);
   if (size_limiter_.has_limits()) size_limiter_.enforce_limits(step);
   resume(step, true);

@@ -26,6 +26,7 @@
 #include "node/base/byte_budget.h"
 #include "node/coordinator/election.h"
 #include "node/coordinator/epochs.h"
+#include "node/coordinator/primary_balancer.h"
 #include "node/coordinator/promises.h"
 #include "node/coordinator/router.h"
 #include "node/keyspace/keyspace_events.h"
@@ -144,6 +145,8 @@ class CommandExecutor {
  private:
   // Returns true if the command must be rejected because too many are in progress.
   bool is_overloaded(const CommandTask& task) const;
+  // Tells the balancer if the command belongs to a sharded or slot database.
+  void note_layout(const CommandTask& task);
   // If the process was paused since the last call, has its primaries confirmed again and rejects
   // the waiting commands of peers, which may have given them up.
   void notice_pause(Step& step);
@@ -156,6 +159,7 @@ class CommandExecutor {
   Instant resumed_at_{};  // The end of the last pause that notice_pause() has handled.
 
   Election election_;
+  PrimaryBalancer balancer_;
   Promises promises_;
   Epochs epochs_;
   CommandRunner runner_;
