@@ -691,7 +691,7 @@ CoreStatus Core::status(Now now) const {
     status.request_ids += replica.requests().size();
   status.request_filter_bytes = local_.request_filter_bytes();
   status.key_cache_bytes = local_.key_cache().bytes();
-  status.max_key_cache_bytes = options_.key_cache_bytes;
+  status.max_key_cache_bytes = local_.key_cache().budget();
   if (membership_.has_value() && ring_.is_member(peer_states_.self) && !remembers_votes())
     status.membership_waiting = 1;
   status.redis_homes = commands_.election().count_here();

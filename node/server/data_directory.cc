@@ -39,6 +39,7 @@ absl::Status DataDirectory::open_engine() {
   const MemoryPlan memory = memory_plan(options_.config);
   rocksdb.block_cache_bytes = memory.block_cache;
   rocksdb.write_buffer_bytes = memory.write_buffer_bytes;
+  rocksdb.background_jobs = memory.background_jobs;
   rocksdb.change_log_bytes = options_.config.storage.change_log_bytes;
   rocksdb.boot_id = identity_.boot_id;
   rocksdb.expects_data = options_.config.storage.expect_data && !told_by_.has_value();

@@ -26,7 +26,7 @@ std::set<Partition> partitions_of_databases(const Ring& ring) {
   std::set<Partition> partitions;
   for (int i = 0; i < kRedisDatabases; ++i) {
     storage::Bucket database{PolicyKind::kRedis, redis_database(i)};
-    database.is_single_partition = true;
+    database.layout = BucketLayout::kSingle;
     const std::string key = storage::leaves_under(database, "k", {}).from;
     partitions.insert(ring.partition_of(storage::placement_of(key), 0));
   }
@@ -73,7 +73,6 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   Shard::Options options;
   options.core.shard = shard;
   options.core.shards = shards;
-  options.core.key_cache_bytes = memory.key_cache / shards;
   options.core.requests.filter_bytes = memory.request_filters / shards;
   options.core.max_clock_skew_ms = config.clock.max_skew_ms;
   options.core.sync_interval_ms = config.storage.sync_interval_ms;

@@ -24,7 +24,7 @@ namespace {
 
 AddressBook::ById addresses_in(const Config& config) {
   AddressBook::ById all;
-  for (const ConfigNode& node : config.nodes) all[node.id] = {node.client, node.peer};
+  for (const ConfigNode& node : config.nodes) all[node.id] = {node.client, node.peer, node.redis};
   return all;
 }
 
@@ -62,7 +62,7 @@ PeerNetwork::PeerNetwork(const ServerOptions& options, const PeerIdentity& ident
                  std::bind_front(&PeerNetwork::handle_hello, this),
                  [&shards] { return is_any_hung(shards); },
                  std::bind_front(&PeerLinks::note_received, &links_)},
-                &setup) {
+                &setup, shards.all().size()) {
   if (!told_by.node.empty()) addresses_.note(told_by);
 }
 
@@ -155,19 +155,14 @@ void PeerNetwork::handle_hello(const PeerIdentity& peer) {
 }
 
 std::string PeerNetwork::redis_address_of(const std::string& id) const {
-  for (const ConfigNode& node : options_.config.nodes) {
-    if (node.id != (id.empty() ? options_.node : id) || node.redis.empty()) continue;
-    const std::string port = node.redis.substr(node.redis.rfind(':'));
-    const std::string host = node.redis.substr(0, node.redis.size() - port.size());
-    if (host != "0.0.0.0" && host != "[::]") return node.redis;
-    const std::string peer = addresses_.of(node.id).peer;
-    return peer.substr(0, peer.rfind(':')) + port;
-  }
-  // A node that was added since this one started has the same ports.
-  const auto own = split_address(own_entry(options_).redis);
-  if (!options_.asks_peers || !own.has_value()) return "";
-  const std::string peer = addresses_.of(id).peer;
-  return peer.empty() ? "" : absl::StrCat(peer.substr(0, peer.rfind(':')), ":", own->port);
+  const AddressBook::Addresses known = addresses_.of(id.empty() ? options_.node : id);
+  const bool is_wildcard = known.redis.starts_with("0.0.0.0:") || known.redis.starts_with("[::]:");
+  if (!known.redis.empty() && !is_wildcard) return known.redis;
+  // An older node does not tell its address. One that was added since this one started has the same ports.
+  const auto listening = split_address(is_wildcard ? known.redis : own_entry(options_).redis);
+  if (!listening.has_value() || known.peer.empty() || (!is_wildcard && !options_.asks_peers))
+    return "";
+  return absl::StrCat(known.peer.substr(0, known.peer.rfind(':')), ":", listening->port);
 }
 
 std::vector<StatusReport::Link> PeerNetwork::links() const {

@@ -21,7 +21,11 @@ AddressBook::Addresses AddressBook::of(const std::string& id) const {
   const std::optional<Member> known = member(id);
   const bool has_moved = known.has_value() && known->since > 1 && said.has_value() &&
                          said->peer == known->peer_address;
-  if (configured != configured_.end() && !has_moved) return configured->second;
+  if (configured != configured_.end() && !has_moved) {
+    Addresses named = configured->second;
+    if (named.redis.empty() && said.has_value()) named.redis = said->redis;
+    return named;
+  }
   Addresses addresses = said.value_or(Addresses());
   if (!known.has_value()) return addresses;
   if (addresses.client.empty()) addresses.client = known->client_address;
@@ -45,7 +49,7 @@ std::string AddressBook::peer_to_try(const std::string& id) {
 
 void AddressBook::note(const PeerIdentity& said) {
   const MutexLock lock(mutex_);
-  said_[said.node] = {said.client_address, said.peer_address};
+  said_[said.node] = {said.client_address, said.peer_address, said.redis_address};
 }
 
 }  // namespace kv

@@ -19,6 +19,7 @@ class AddressBook {
   struct Addresses {
     std::string client;  // "host:port"; empty: nobody has told
     std::string peer;
+    std::string redis{};  // Where it listens for Redis clients. The host may be a wildcard.
   };
   using ById = std::map<std::string, Addresses>;
 

@@ -27,6 +27,7 @@ void set_hello(const PeerIdentity& self, v1::Hello& hello) {
   hello.set_topology(self.topology);
   hello.set_client_address(self.client_address);
   hello.set_peer_address(self.peer_address);
+  hello.set_redis_address(self.redis_address);
   hello.set_tls(self.has_tls);
   hello.set_format(self.format);
 }
@@ -42,7 +43,8 @@ PeerIdentity identity_of(const v1::Hello& hello) {
           .peer_address = hello.peer_address(),
           .protocol = hello.protocol(),
           .has_tls = hello.tls(),
-          .format = std::max(hello.format(), 1U)};
+          .format = std::max(hello.format(), 1U),
+          .redis_address = hello.redis_address()};
 }
 
 }  // namespace

@@ -53,8 +53,9 @@ struct PeerIdentity {
   std::string client_address{};
   std::string peer_address{};
   std::uint32_t protocol = kPeerProtocol;
-  bool has_tls = false;      // two nodes that have it use it
-  std::uint32_t format = 1;  // the disk format that it writes
+  bool has_tls = false;         // two nodes that have it use it
+  std::uint32_t format = 1;     // the disk format that it writes
+  std::string redis_address{};  // Where it listens for Redis clients, or empty.
 };
 
 class PeerLink {

@@ -22,6 +22,7 @@
 #include "node/base/rng.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/thread_name.h"
 
 namespace kv {
 
@@ -314,7 +315,10 @@ PeerLinks::~PeerLinks() { stop(); }
 void PeerLinks::start() {
   impl_->work.emplace(asio::make_work_guard(impl_->io));
   follow_ring();
-  impl_->thread = std::thread([impl = impl_.get()] { impl->io.run(); });
+  impl_->thread = std::thread([impl = impl_.get()] {
+    name_this_thread("peer-out");
+    impl->io.run();
+  });
 }
 
 void PeerLinks::follow_ring() {

@@ -2,12 +2,17 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <array>
+#include <atomic>
+#include <boost/asio/dispatch.hpp>
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/asio/strand.hpp>
 #include <chrono>
 #include <map>
 #include <optional>
@@ -21,9 +26,11 @@
 #include "node/api/peer/control.h"
 #include "node/api/peer/limits.h"
 #include "node/api/peer/listen.h"
+#include "node/base/limits.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/shard.h"
+#include "node/runtime/shard/thread_name.h"
 #include "node/runtime/tls/handshake.h"
 #include "node/runtime/tls/relay.h"
 
@@ -46,17 +53,31 @@ constexpr std::size_t kFewStrangers = 8;
 }  // namespace
 
 struct PeerListener::Impl {
-  Impl(PeerGate& g, Handlers h, tls::Setup* s)
-      : gate(g), setup(s), handlers(std::move(h)), acceptor(io), retry(io) {}
+  Impl(PeerGate& g, Handlers h, tls::Setup* s, std::size_t threads)
+      : gate(g),
+        setup(s),
+        handlers(std::move(h)),
+        reader_count(threads > 1 ? threads : 0),
+        acceptor(io),
+        retry(io) {}
 
   struct Incoming;
 
   void accept();
   void handle_accepted(tcp::socket socket);
+  tcp::socket move_to_readers(tcp::socket socket);
 
   PeerGate& gate;
   tls::Setup* const setup;
   const Handlers handlers;
+  // The readers serve established connections, each on a strand. Without readers, `thread` does.
+  const std::size_t reader_count;
+  boost::asio::io_context reader_io;
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> reader_work{
+      reader_io.get_executor()};
+  std::vector<std::thread> readers;
+  // By peer. They keep a message of a replaced connection from following one of its successor.
+  std::array<Mutex, kMaxNodes> delivering;
   boost::asio::io_context io;
   tcp::acceptor acceptor;
   boost::asio::steady_timer retry;
@@ -67,7 +88,8 @@ struct PeerListener::Impl {
   std::uint64_t accepted = 0;
 };
 
-// One connection, from its first byte on. Kept by its own handlers.
+// One connection, from its first byte on. Kept by its own handlers. The methods from hear() on may
+// run on a reader, so they leave the timer and the listener's lists to the listener's thread.
 struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   Incoming(Impl& l, tcp::socket s, bool low)
       : listener(l), number(++l.accepted), is_low(low), socket(std::move(s)), timer(l.io) {}
@@ -78,7 +100,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
     set_low_water(kFrameHead);
     timer.expires_after(kHelloTimeout);
     timer.async_wait([me = shared_from_this()](const boost::system::error_code& error) {
-      if (!error && !me->peer.has_value()) me->send_away();
+      if (!error) me->send_away();
     });
     socket.async_wait(tcp::socket::wait_read,
                       [me = shared_from_this()](const boost::system::error_code& error) {
@@ -90,6 +112,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
 
   void send_away() {
     stop_waiting();
+    if (is_admitted) return;
     boost::system::error_code ignored;
     socket.shutdown(tcp::socket::shutdown_both, ignored);  // for a copy, too
     socket.close(ignored);
@@ -141,7 +164,8 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
           is_low ? ::fcntl(socket.native_handle(), F_DUPFD_CLOEXEC, 0) : socket.release();
       return given >= 0 ? listener.handlers.accept_older(given) : send_away();
     }
-    connection = std::make_shared<Connection>(std::move(socket), 0, std::move(tls_stream));
+    connection = std::make_shared<Connection>(listener.move_to_readers(std::move(socket)), 0,
+                                              std::move(tls_stream));
     listener.open.insert(connection);
     connection->start(
         {[me = shared_from_this()](const std::vector<Frame>& frames) { me->hear(frames); },
@@ -149,13 +173,14 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   }
 
   void hear(const std::vector<Frame>& frames) {
-    const Shard::Turn turn(Shard::Turn::Length::kBrief);
+    const Shard::Turn turn(listener.reader_count == 0 ? Shard::Turn::Length::kBrief
+                                                      : Shard::Turn::Length::kNone);
     for (const Frame& frame : frames) {
       if (is_refused) return;  // it is to read why
       if (!peer.has_value())
         greet(frame);
       else if (!frame.is_control)
-        listener.handlers.receive(*peer, frame.bytes);
+        deliver(frame.bytes);
       else if (const auto control = decode_control(frame.bytes); control.has_value())
         hear_control(*control, kFrameHead + frame.bytes.size());
     }
@@ -164,13 +189,17 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
       answer_heartbeat(*heartbeat_us);
   }
 
+  void deliver(std::string_view message) {
+    const MutexLock lock(listener.delivering[peer->value % listener.delivering.size()]);
+    if (!is_cut) listener.handlers.receive(*peer, message);
+  }
+
   void hear_control(const PeerControl& control, std::size_t bytes) {
     if (control.heartbeat.has_value()) answer_heartbeat(control.heartbeat->sent_us);
     if (control.compressed.empty()) return;
     listener.handlers.on_compressed(*peer, bytes);
     const absl::Status taken = decompressor.take(
-        control.compressed,
-        [this](std::string_view message) { listener.handlers.receive(*peer, message); });
+        control.compressed, [this](std::string_view message) { deliver(message); });
     if (taken.ok()) return;
     const std::string why =
         absl::StrCat("closing the connection from ", name, ": ", taken.message());
@@ -205,9 +234,12 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
                        Shard::kHungMs / 1000, " s: check that node's disk"));
     peer = *found;
     name = control->hello->node;
-    stop_waiting();
-    listener.gate.enter(*peer, this,
-                        [cut = connection] { cut->close("a later one has taken its place"); });
+    is_admitted = true;
+    boost::asio::dispatch(listener.io, [me = shared_from_this()] { me->stop_waiting(); });
+    listener.gate.enter(*peer, this, [this] {
+      is_cut = true;
+      connection->close("a later one has taken its place");
+    });
     connection->send(hello_frame(listener.gate.self(control->hello->version)));
   }
 
@@ -218,10 +250,12 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   }
 
   void end() {
-    stop_waiting();
     if (peer.has_value()) listener.gate.leave(*peer, this);
-    listener.open.erase(connection);
-    connection.reset();
+    boost::asio::dispatch(listener.io, [me = shared_from_this()] {
+      me->stop_waiting();
+      me->listener.open.erase(me->connection);
+      me->connection.reset();
+    });
   }
 
   Impl& listener;
@@ -234,6 +268,8 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   std::string name;  // of that peer
   Decompressor decompressor;
   bool is_refused = false;
+  std::atomic<bool> is_admitted = false;
+  std::atomic<bool> is_cut = false;
   std::optional<std::uint64_t> heartbeat_us;  // the latest
   Instant answered{};
 };
@@ -244,6 +280,19 @@ void PeerListener::Impl::handle_accepted(tcp::socket socket) {
     if (const auto oldest = strangers.extract(strangers.begin()).mapped().lock())
       oldest->send_away();
   std::make_shared<Incoming>(*this, std::move(socket), is_low)->start();
+}
+
+// On a failure the result is closed, so that its first read ends the connection.
+tcp::socket PeerListener::Impl::move_to_readers(tcp::socket socket) {
+  if (reader_count == 0) return socket;
+  tcp::socket moved(boost::asio::make_strand(reader_io));
+  boost::system::error_code error;
+  const tcp protocol = socket.local_endpoint(error).protocol();
+  const int descriptor = socket.release(error);
+  if (error) return moved;
+  moved.assign(protocol, descriptor, error);
+  if (error) ::close(descriptor);
+  return moved;
 }
 
 void PeerListener::Impl::accept() {
@@ -260,8 +309,9 @@ void PeerListener::Impl::accept() {
   });
 }
 
-PeerListener::PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup)
-    : impl_(std::make_unique<Impl>(gate, std::move(handlers), setup)) {}
+PeerListener::PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup,
+                           std::size_t threads)
+    : impl_(std::make_unique<Impl>(gate, std::move(handlers), setup, threads)) {}
 
 PeerListener::~PeerListener() { stop(); }
 
@@ -270,7 +320,15 @@ absl::Status PeerListener::start(const std::string& address, int lowest_socket) 
   const absl::Status listening = listen_at(address, impl_->acceptor);
   if (!listening.ok()) return listening;
   impl_->accept();
-  impl_->thread = std::thread([impl = impl_.get()] { impl->io.run(); });
+  impl_->thread = std::thread([impl = impl_.get()] {
+    name_this_thread("peer-in");
+    impl->io.run();
+  });
+  for (std::size_t i = 0; i < impl_->reader_count; ++i)
+    impl_->readers.emplace_back([impl = impl_.get(), i] {
+      name_this_thread(absl::StrCat("peer-in-", i));
+      impl->reader_io.run();
+    });
   return absl::OkStatus();
 }
 
@@ -284,6 +342,8 @@ void PeerListener::stop() {
     boost::asio::post(impl->io, [impl] { impl->io.stop(); });  // after they have ended
   });
   impl_->thread.join();
+  impl_->reader_work.reset();
+  for (std::thread& reader : impl_->readers) reader.join();
 }
 
 int PeerListener::port() const { return impl_->acceptor.local_endpoint().port(); }

@@ -19,7 +19,8 @@ namespace kv {
 class PeerListener {
  public:
   struct Handlers {
-    // A message of a peer, in order for each; on the listener's thread. The bytes die with the call.
+    // A message of a peer, in order for each. Calls for different peers may overlap.
+    // The bytes die with the call.
     std::function<void(NodeIndex from, std::string_view message)> receive;
     // The descriptor of a connection that speaks HTTP/2; the callee closes it.
     std::function<void(int socket)> accept_older;
@@ -31,8 +32,10 @@ class PeerListener {
                                                                               std::size_t) {};
   };
 
-  // `gate` and `setup` outlive it.
-  PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup = nullptr);
+  // `gate` and `setup` outlive it. If `threads` is 1, that thread also executes idle shards, which
+  // saves waking another. Several threads read different peers in parallel, and only queue.
+  PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup = nullptr,
+               std::size_t threads = 1);
   ~PeerListener();  // stops
 
   // UNAVAILABLE when the address cannot be taken: the text says which and why. Connections leave the descriptors below `lowest_socket`

@@ -96,6 +96,43 @@ TEST(PeerListener, TakesPlainAndCompressedMessagesInTheirOrder) {
   EXPECT_EQ(counted, compressed + corrupt.size());
 }
 
+TEST(PeerListener, SeveralThreadsReadPeersInParallelAndDropAReplacedConnection) {
+  const Ring ring = Ring::make({{"n1", ""}, {"n2", ""}, {"n3", ""}}, 4, 2).value();
+  PeerGate gate({.cluster = "c", .node = "n1", .ring_digest = ring.digest()}, ring);
+  std::promise<void> blocked, released, finished;
+  std::vector<std::string> from_n2;
+  const auto receive = [&](NodeIndex, std::string_view what) {
+    if (what == "release") return released.set_value();
+    if (what == "block") {
+      blocked.set_value();
+      released.get_future().wait();
+    }
+    from_n2.emplace_back(what);
+    if (what == "new") finished.set_value();
+  };
+  PeerListener listener(gate, {receive, [](int) {}}, nullptr, 3);
+  ASSERT_TRUE(listener.start("127.0.0.1:0").ok());
+  boost::asio::io_context io;
+  // Returns once the node has been let in.
+  const auto connect = [&](const std::string& node, const std::vector<std::string>& messages) {
+    tcp::socket peer(io);
+    peer.connect(
+        {boost::asio::ip::address_v4::loopback(), static_cast<std::uint16_t>(listener.port())});
+    std::string bytes = hello_frame({.cluster = "c", .node = node, .ring_digest = ring.digest()});
+    for (const std::string& message : messages) append_frame(bytes, message);
+    boost::asio::write(peer, boost::asio::buffer(bytes));
+    peer.wait(tcp::socket::wait_read);
+    return peer;
+  };
+  const tcp::socket replaced = connect("n2", {"block", "stale"});
+  blocked.get_future().wait();
+  const tcp::socket successor = connect("n2", {"new"});
+  const tcp::socket other = connect("n3", {"release"});
+  finished.get_future().wait();
+  listener.stop();
+  EXPECT_THAT(from_n2, testing::ElementsAre("block", "new"));
+}
+
 // A message of some MiB takes longer on a slow line than a peer may be silent.
 TEST(PeerListener, AnswersHeartbeatsWhileALargeMessageIsStillComing) {
   const Ring ring = Ring::make({{"n1", ""}, {"n2", ""}}, 4, 2).value();

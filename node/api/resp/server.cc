@@ -10,6 +10,7 @@
 #include <boost/asio/write.hpp>
 #include <chrono>
 #include <condition_variable>
+#include <deque>
 #include <future>
 #include <map>
 #include <random>
@@ -21,12 +22,14 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/peer/listen.h"
 #include "node/api/resp/access.h"
+#include "node/api/resp/cluster/slot_map.h"
 #include "node/api/resp/commands/client_commands.h"
 #include "node/api/resp/connection.h"
 #include "node/base/mutex.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/thread_name.h"
 #include "node/runtime/tls/sha1.h"
 
 namespace kv {
@@ -34,6 +37,13 @@ namespace kv {
 using boost::asio::ip::tcp;
 
 namespace {
+
+// What one thread runs. If threads shared a loop, the first to wake would take all clients' work.
+struct EventLoop {
+  boost::asio::io_context io;
+  const boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
+      io.get_executor()};
+};
 
 // The connections that are still there, whoever holds on to them.
 struct Lives {
@@ -64,11 +74,15 @@ struct RedisServer::Impl {
   Impl(const Shards& shards, const Ring& ring, const Buckets& buckets, PubSub& pubsub)
       : access{{shards, ring, buckets}, pubsub} {}
 
-  void serve();
+  boost::asio::io_context& loop(std::size_t thread) {
+    return thread == 0 ? io : other_loops[thread - 1].io;
+  }
+  void serve(std::size_t thread);
   void accept();
   void start_own_requests();
   void tick();
   void follow_topology();
+  void follow_slot_owners();
   void measure_rate();
   void handle_accepted(tcp::socket socket);
   void charge_to(MemoryBudget& memory);
@@ -77,9 +91,10 @@ struct RedisServer::Impl {
   RedisAccess access;
   std::shared_ptr<void> charge_of_scripts;
   Options options;
-  boost::asio::io_context io;
-  const boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
-      io.get_executor()};
+  // The first loop also accepts and runs the timers, whose handlers may refer to the other loops.
+  std::deque<EventLoop> other_loops;
+  EventLoop first_loop;
+  boost::asio::io_context& io = first_loop.io;
   const std::shared_ptr<Lives> lives = std::make_shared<Lives>();
   // One handler at a time: whoever connects while the server stops is either closed with the others, or not taken.
   tcp::acceptor acceptor{boost::asio::make_strand(io)};
@@ -103,17 +118,21 @@ struct RedisServer::Impl {
 };
 
 // What all clients have sent by now is executed together, and shares a commit.
-void RedisServer::Impl::serve() {
+void RedisServer::Impl::serve(std::size_t thread) {
   constexpr int kMostAtOnce = 256;
+  name_this_thread(absl::StrCat("redis-", thread));
+  boost::asio::io_context& own = loop(thread);
+  // With several shards, a script must not hold up this thread's clients of the other ones.
+  const auto length = other_loops.empty() ? Shard::Turn::Length::kAny : Shard::Turn::Length::kBrief;
   for (bool is_open = true; is_open;) {
-    const Shard::Turn turn;
-    is_open = io.run_one() > 0;
-    for (int i = 0; i < kMostAtOnce && io.poll_one() > 0;) ++i;
+    const Shard::Turn turn(length);
+    is_open = own.run_one() > 0;
+    for (int i = 0; i < kMostAtOnce && own.poll_one() > 0;) ++i;
   }
 }
 
 void RedisServer::Impl::accept() {
-  acceptor.async_accept(boost::asio::make_strand(io),
+  acceptor.async_accept(boost::asio::make_strand(loop(next_id % options.threads)),
                         [this](const boost::system::error_code& error, tcp::socket socket) {
                           if (!acceptor.is_open()) return;
                           if (!error) {
@@ -202,6 +221,9 @@ void RedisServer::Impl::start_own_requests() {
       },
       access.after);
   tick();
+  if (access.mode != RedisMode::kCluster) return;
+  calls->set_slot_owners(&access.slot_owners);
+  access.pubsub.set_event_filter(std::bind_front(&SlotOwners::announces, &access.slot_owners));
 }
 
 void RedisServer::Impl::tick() {
@@ -209,6 +231,7 @@ void RedisServer::Impl::tick() {
   const std::shared_ptr<void> life = begin_life(lives);  // stop() waits for what begins here
   if (access.is_stopping) return;
   follow_topology();
+  if (access.mode == RedisMode::kCluster) follow_slot_owners();
   measure_rate();
   if (access.primaries.is_watched() && !is_finding_primary.exchange(true))
     access.primaries.find(*calls, 0,
@@ -231,6 +254,12 @@ void RedisServer::Impl::follow_topology() {
   // Caches are dropped once the other nodes send the events that this one needs from now on.
   access.subscribers.expect_listener(redis::key_events::Wanted::kEverything,
                                      [&tracking] { tracking.note_topology(false); });
+}
+
+void RedisServer::Impl::follow_slot_owners() {
+  access.slot_owners.update(SlotMap(Ring(access.nodes.ring), access.primaries.masters()),
+                            monotonic_now());
+  access.slot_owners.read_catalog().start([life = begin_life(lives)](bool) {});
 }
 
 void RedisServer::Impl::measure_rate() {
@@ -284,6 +313,7 @@ absl::Status RedisServer::start(Options options) {
   impl_->access.was_paused = options.was_paused;
   impl_->access.started = monotonic_now();
   const std::size_t threads = options.threads;
+  while (impl_->other_loops.size() + 1 < threads) impl_->other_loops.emplace_back();
   impl_->options = std::move(options);
   impl_->access.after = [io = &impl_->io](std::chrono::milliseconds time,
                                           std::function<void()> call) {
@@ -294,7 +324,7 @@ absl::Status RedisServer::start(Options options) {
   impl_->start_own_requests();
   impl_->accept();
   for (std::size_t i = 0; i < threads; ++i)
-    impl_->threads.emplace_back([impl = impl_.get()] { impl->serve(); });
+    impl_->threads.emplace_back([impl = impl_.get(), i] { impl->serve(i); });
   return absl::OkStatus();
 }
 
@@ -302,6 +332,7 @@ void RedisServer::stop() {
   if (impl_->threads.empty()) return;
   impl_->access.is_stopping = true;
   impl_->access.pubsub.on_missed(nullptr);
+  impl_->access.pubsub.set_event_filter(nullptr);
   impl_->access.subscribers.stop();
   if (impl_->access.authorizer != nullptr) impl_->access.authorizer->on_change(nullptr);
   std::promise<void> closed;
@@ -322,7 +353,8 @@ void RedisServer::stop() {
     MutexLock lock(lives.mutex);
     while (lives.count > 0) lives.ended.wait(lock.native());
   }
-  impl_->io.stop();  // what is left are timers, of clients that have gone
+  // Only the timers of clients that have gone are left.
+  for (std::size_t i = 0; i < impl_->threads.size(); ++i) impl_->loop(i).stop();
   for (std::thread& thread : impl_->threads) thread.join();
   impl_->threads.clear();
 }

@@ -174,6 +174,14 @@ void check_together(ConfigReader& reader, const Config& config) {
       reader.add_error(reader.line_of("server", "redis_databases"),
                        absl::StrCat(number, " in both server.redis_databases and strict_databases"),
                        "each database in one of them");
+  for (const std::uint32_t number : config.server.slot_databases) {
+    const bool is_strict = config.server.strict_databases.contains(number);
+    if (is_strict || config.server.redis_databases.contains(number))
+      reader.add_error(reader.line_of("server", "slot_databases"),
+                       absl::StrCat(number, " in both server.slot_databases and ",
+                                    is_strict ? "strict_databases" : "redis_databases"),
+                       "each database in one of them");
+  }
   if (config.server.shards > config.partitions)
     reader.add_error(reader.line_of("server", "shards"),
                      absl::StrCat("server.shards = ", config.server.shards, " with ",

@@ -17,6 +17,10 @@ constexpr std::uint64_t kUsualPendingBytes = 64 * kMiB;
 constexpr std::uint64_t kClientsPerPending = 5;
 // Four families, each with a second buffer while the first is written out.
 constexpr std::uint64_t kWriteBuffers = 3;
+// kProgramBytes covers two background jobs. Each further one reads ahead in its input tables.
+constexpr std::uint64_t kBytesOfJob = 16 * kMiB;
+constexpr std::uint64_t kMostJobs = 32;
+constexpr std::uint64_t kBudgetForJob = 256 * kMiB;
 
 std::uint64_t given_or(std::uint64_t given, std::uint64_t derived) {
   return given > 0 ? given : derived;
@@ -83,20 +87,52 @@ MemoryPlan divide(const Config& config, std::uint64_t budget, std::uint32_t shar
   return plan;
 }
 
+// Gives RocksDB more background jobs and a larger write buffer on a machine with many cores. That
+// memory comes from a part that can spare it, so a budget that is valid on one machine is so on all.
+MemoryPlan scale_engine(MemoryPlan plan, const Config& config, std::uint32_t cores) {
+  const std::uint64_t budget = plan.total();
+  const bool has_given_cache = config.storage.block_cache_bytes > 0;
+  std::uint64_t& source = has_given_cache ? plan.peer_queues : plan.key_cache;
+  const std::uint64_t kept = source / 2;
+  const auto move_to = [&](std::uint64_t& part, std::uint64_t bytes) {
+    if (source < kept + bytes) return false;
+    source -= bytes;
+    part += bytes;
+    return true;
+  };
+  const auto jobs = std::min<std::uint64_t>({cores / 2, budget / kBudgetForJob, kMostJobs});
+  while (plan.background_jobs < jobs && move_to(plan.process, kBytesOfJob)) ++plan.background_jobs;
+  // Two buffers must fit into the disk's reserve, and a log file of four into the log of changes.
+  const auto buffer = std::min<std::uint64_t>(
+      {2 * kMiB * cores, budget / 64, 32 * kMiB, config.storage.change_log_bytes / 4});
+  if (config.storage.write_buffer_bytes == 0 && buffer > plan.write_buffer_bytes &&
+      move_to(plan.write_buffers, kWriteBuffers * (buffer - plan.write_buffer_bytes)))
+    plan.write_buffer_bytes = buffer;
+  return plan;
+}
+
+// More than eight shards need 2 GiB of the machine's memory each.
+std::uint32_t default_shards(const Machine& machine) {
+  const auto most = std::clamp<std::uint64_t>(machine.memory_bytes / (2 * kGiB), 8, 64);
+  return std::clamp(machine.cores / 4, 1U, static_cast<std::uint32_t>(most));
+}
+
 }  // namespace
 
 // By default a shard for every four cores. Half of a request's work is done outside its shard, and
 // nodes may share a machine: with three on two cores, two shards each are up to a fifth slower.
 MemoryPlan plan_memory(const Config& config, const Machine& machine) {
   const std::uint32_t given = config.server.shards;
-  std::uint32_t shards = given > 0 ? given : std::clamp(machine.cores / 4, 1U, 8U);
+  std::uint32_t shards = given > 0 ? given : default_shards(machine);
   shards = std::max(std::min(shards, config.partitions), 1U);
   const std::uint64_t budget = config.limits.memory_bytes;
-  if (budget == 0) return divide(config, default_budget(machine, shards), shards);
+  if (budget == 0)
+    return scale_engine(divide(config, default_budget(machine, shards), shards), config,
+                        machine.cores);
   while (given == 0 && shards > 1 &&
          (shards * kBudgetForShard > budget || divide(config, budget, shards).total() > budget))
     --shards;
-  return divide(config, budget, shards);
+  return scale_engine(divide(config, budget, shards), config, machine.cores);
 }
 
 }  // namespace kv

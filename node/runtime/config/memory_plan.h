@@ -17,6 +17,7 @@ struct Machine {
 
 struct MemoryPlan {
   std::uint32_t shards = 1;
+  std::uint32_t background_jobs = 2;  // RocksDB's flushes and compactions that may run at once.
 
   // The parts of the budget.
   std::uint64_t process = 0;  // the program, the writes being stored, and `spare`

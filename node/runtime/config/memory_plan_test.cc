@@ -40,8 +40,22 @@ TEST(MemoryPlan, TheDefaultLeavesRoomInAContainerAndOnASharedMachine) {
   EXPECT_EQ(large.total(), 8 * kGiB);
   EXPECT_EQ(large.shards, 4U);
   EXPECT_EQ(large.max_pending_bytes, 64 * kMiB);
-  EXPECT_EQ(large.write_buffer_bytes, 16 * kMiB);
+  EXPECT_EQ(large.write_buffer_bytes, 32 * kMiB);
   EXPECT_GT(plan_memory(config, {64 * kMiB, 2}).block_cache, 0U) << "a tiny machine starts too";
+}
+
+TEST(MemoryPlan, ThreadsFollowTheCoresAsFarAsMemoryAllows) {
+  const Config config = config_with("").value();
+  const MemoryPlan two = plan_memory(config, {64 * kGiB, 2});
+  EXPECT_EQ(two.shards, 1U);
+  EXPECT_EQ(two.background_jobs, 2U);
+  EXPECT_EQ(two.write_buffer_bytes, 16 * kMiB);
+  const MemoryPlan many = plan_memory(config, {256 * kGiB, 64});
+  EXPECT_EQ(many.shards, 16U);
+  EXPECT_EQ(many.background_jobs, 32U);
+  EXPECT_EQ(many.total(), 32 * kGiB);
+  const Config small = config_with("[limits]\nmemory_bytes = '512MiB'").value();
+  EXPECT_EQ(plan_memory(small, {256 * kGiB, 64}).background_jobs, 2U);
 }
 
 TEST(MemoryPlan, GivenSizesAreTakenOutOfAGivenBudgetAndMakeTheDefaultGrow) {

@@ -69,7 +69,7 @@ enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
 #define KV_STORAGE_SETTINGS(X) \
   X(std::size_t, block_cache_bytes, 0, rule::bytes(kMiB, kTiB, "what is left of the budget", kGiB), \
     "Memory for data read from disk.") \
-  X(std::size_t, write_buffer_bytes, 0, rule::bytes(kMiB, 4 * kGiB, "16 MiB, less with a small budget", 16 * kMiB), \
+  X(std::size_t, write_buffer_bytes, 0, rule::bytes(kMiB, 4 * kGiB, "4 to 32 MiB, by the budget and the cores", 16 * kMiB), \
     "Memory for data not yet in tables.") \
   X(std::size_t, change_log_bytes, 128 * kMiB, rule::bytes(kMiB, kTiB), \
     "Log of writes that is kept for watchers that return with a token.") \
@@ -112,7 +112,7 @@ enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
     "A node whose wall clock is further than this from the majority's orders no writes.")
 
 #define KV_SERVER_SETTINGS(X) \
-  X(std::uint32_t, shards, 0, rule::number(1, 64, "one for every four cores, 1 to 8", 2), \
+  X(std::uint32_t, shards, 0, rule::number(1, 64, "one for every four cores, as memory allows", 2), \
     "How many threads can execute requests at the same time.") \
   X(std::string, redis_password_file, "", rule::file("/etc/dunlin/redis-password"), \
     "The first line is the password of Redis clients.") \
@@ -132,6 +132,8 @@ enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
     "Redis databases that are not strict or sharded, and need no majority at their first use.") \
   X(std::set<std::uint32_t>, strict_databases, {}, rule::numbers(0, 15), \
     "The Redis databases that are strict.") \
+  X(std::set<std::uint32_t>, slot_databases, {}, rule::numbers(0, 15), \
+    "The Redis databases that are divided by the hash slots of Redis Cluster.") \
   X(std::set<std::string>, status_page_hosts, {}, rule::hosts(), \
     "Further host names by which browsers may open the status page.") \
   X(std::set<std::string>, http_hosts, {}, rule::hosts(), \

@@ -35,6 +35,8 @@ struct RocksdbOptions {
   std::size_t block_cache_bytes = 0;
   // Memory for what is not yet in tables. At most about twice this is used, while the older half is being written out.
   std::size_t write_buffer_bytes = 16 << 20;
+  // How many flushes and compactions may run at once.
+  std::uint32_t background_jobs = 2;
   // While the file system has less free than this, room() says so, and below a quarter of it commits are refused: so what was
   // accepted can still be written out, and a full disk is an answer instead of a broken log.
   std::size_t reserve_bytes = 64 << 20;

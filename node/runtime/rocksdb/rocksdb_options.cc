@@ -141,10 +141,12 @@ rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles hole
 
   db.max_open_files = most_open_tables();
 
-  // Several nodes share one small machine: few threads, a short info log and no periodic statistics.
-  db.max_background_jobs = 2;
+  db.max_background_jobs = static_cast<int>(options.background_jobs);
+  // Only one compaction of level 0 runs at a time, so it is split to use further cores.
+  db.max_subcompactions = std::clamp(options.background_jobs / 4, 1U, 4U);
   // Clients come before compaction.
   db.env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kLow);
+  // The info log is short, and has no periodic statistics.
   db.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
   db.max_log_file_size = 1 << 20;
   db.keep_log_file_num = 2;

@@ -28,8 +28,10 @@
 #include "node/redis/key/names.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
+#include "node/runtime/shard/cache_shares.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/thread_cpu.h"
+#include "node/runtime/shard/thread_name.h"
 #include "node/storage/collections.h"
 #include "node/storage/keys.h"
 
@@ -248,6 +250,7 @@ struct Shard::Impl {
   void execute_groups();
   void handle_backlog(Now at);
   void check_free_space(Now at);
+  void resize_key_cache(Instant at);
 
   void handle(Queued& item, Now at);
   void handle_request(Asked& asked, Now at);
@@ -306,6 +309,7 @@ struct Shard::Impl {
   bool is_disk_low = false;    // as the core was told
   NewSizeLimits size_limits;   // likewise
   Instant log_failed_commit_from{};
+  Instant resize_cache_from{};
   std::uint64_t index_uses = 0;  // as in KeyCache::Excess
   Instant index_used_at{};
   log::Lasting large_indexes;
@@ -330,6 +334,8 @@ struct Shard::Impl {
 
 CoreOptions Shard::Impl::core_options() {
   CoreOptions all = options.core;
+  if (options.cache_shares != nullptr)
+    all.key_cache_bytes = options.cache_shares->budget_of(all.shard);
   if (all.cpu_clock == nullptr) all.cpu_clock = thread_cpu_us;
   if (all.run_script != nullptr)
     all.run_script = [this](const auto&... script) {
@@ -388,7 +394,7 @@ void Shard::Impl::wake() {
 }
 
 bool Shard::Impl::may_execute(Turn::Length length) {
-  if (length == Turn::Length::kAny) return true;
+  if (length != Turn::Length::kBrief) return length == Turn::Length::kAny;
   if (scripts_until.has_value() && *scripts_until <= monotonic_now()) scripts_until.reset();
   return !scripts_until.has_value();
 }
@@ -403,6 +409,8 @@ void Shard::Impl::help(Turn::Length length) {
 
 // The shard's own thread.
 void Shard::Impl::run() {
+  name_this_thread(absl::StrCat("shard-", options.core.shard));
+  boost::asio::post(sync_pool, [] { name_this_thread("sync"); });
   MutexLock lock(mutex);
   while (true) {
     const Instant at = monotonic_now();
@@ -460,6 +468,7 @@ void Shard::Impl::execute_groups() {
     // Before the first step of the group: what the core says now has been committed.
     for (std::size_t i = first; i < last; ++i)
       if (const auto* look = std::get_if<Look>(&taken[i])) look->callback(*core);
+    resize_key_cache(at.mono);
     check_free_space(at);
     for (std::size_t i = first; i < last; ++i) handle(taken[i], at);
     handle_backlog(at);
@@ -484,6 +493,14 @@ void Shard::Impl::handle_backlog(Now at) {
     backlog.pop_front();
     if (elapsed_us(began, monotonic_now()) >= limit_us) return;
   }
+}
+
+void Shard::Impl::resize_key_cache(Instant at) {
+  if (options.cache_shares == nullptr || at < resize_cache_from) return;
+  resize_cache_from = after_ms(at, CacheShares::kIntervalMs);
+  KeyCache& cache = core->key_cache();
+  options.cache_shares->adjust(options.core.shard, {cache.bytes(), cache.lookups()}, at,
+                               [&cache](std::size_t bytes) { cache.set_budget(bytes); });
 }
 
 // Tells the core when free disk space runs low, and when there is enough again.
@@ -844,7 +861,7 @@ Shard::Turn::Turn(Length length) : length_(length) {
 Shard::Turn::~Turn() {
   if (current_turn != this) return;
   current_turn = nullptr;
-  for (Impl* shard : shards_) shard->help(length_);
+  for (Impl* shard : shards_) shard->help(shard == shards_.back() ? length_ : Length::kNone);
 }
 
 void Shard::Turn::add(Impl& shard) {

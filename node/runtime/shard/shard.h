@@ -31,6 +31,8 @@
 
 namespace kv {
 
+class CacheShares;
+
 class Shard {
   struct Impl;
 
@@ -41,6 +43,8 @@ class Shard {
     std::size_t max_queued_bytes = 64 << 20;
     std::int64_t index_idle_ms = 10'000;  // see shrink_indexes()
     std::uint64_t seed = 0;
+    // If set, it sizes the key cache in place of `core.key_cache_bytes`.
+    std::shared_ptr<CacheShares> cache_shares{};
     std::function<void()> on_commit = [] {};  // after each; does not block
     std::function<void(const std::string& channel, const std::string& payload)> on_published =
         [](const std::string&, const std::string&) {};  // likewise
@@ -62,11 +66,13 @@ class Shard {
   using Send = std::function<void(NodeIndex to, const std::string& frames)>;
 
   // While a Turn lives on a thread, what this thread queues waits for its end. Then this thread
-  // executes it, unless another is at it. A Turn inside another one joins the outer one.
+  // executes it, unless another is at it. If it has queued work at several shards, it executes one
+  // of them, and the others use their own threads. A Turn inside another one joins the outer one.
   class Turn {
    public:
-    // kBrief: the thread answers heartbeats, so a shard that has scripts to run uses its own.
-    enum class Length : std::uint8_t { kAny, kBrief };
+    // kBrief: others depend on this thread, so a shard that has scripts to run uses its own.
+    // kNone: the thread only queues, and every shard uses its own.
+    enum class Length : std::uint8_t { kAny, kBrief, kNone };
     explicit Turn(Length length = Length::kAny);
     ~Turn();
     Turn(const Turn&) = delete;

@@ -16,6 +16,7 @@
 #include "node/messages/frames.h"
 #include "node/messages/message_codec.h"
 #include "node/redis/exec.h"
+#include "node/runtime/shard/cache_shares.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/testing/gated_engine.h"
 #include "node/storage/keys.h"
@@ -285,6 +286,41 @@ TEST_F(ShardTest, ATurnLeavesItsWorkToTheThreadThatIsBusy) {
   engine_.commits().open();
   EXPECT_NE(await(answered_by.get_future()), std::this_thread::get_id());
   await(std::move(first));
+}
+
+TEST_F(ShardTest, ATurnThatOnlyQueuesExecutesNothing) {
+  start(1);
+  for (int i = 0; i < 100; ++i) {
+    const auto answered_by = std::make_shared<std::promise<std::thread::id>>();
+    {
+      const Shard::Turn turn(Shard::Turn::Length::kNone);
+      ASSERT_TRUE(shard_->submit(write_of("k"), [answered_by](const ClientWriteReply&) {
+        answered_by->set_value(std::this_thread::get_id());
+      }));
+    }
+    ASSERT_NE(await(answered_by->get_future()), std::this_thread::get_id());
+  }
+}
+
+TEST_F(ShardTest, ItsKeyCacheBorrowsFromAnotherShardAndGivesBack) {
+  constexpr std::size_t kTotal = 128 << 10;
+  Shard::Options options;
+  options.cache_shares = std::make_shared<CacheShares>(kTotal, 2);
+  start(1, options);
+  CacheShares::Use other;
+  const auto write_until = [&](const auto& is_done) {
+    const Instant end = after_ms(monotonic_now(), kLongMs);
+    for (int i = 0; !is_done(status().key_cache_bytes); ++i) {
+      ASSERT_TRUE(monotonic_now() < end) << status().key_cache_bytes;
+      await(command({"INCR", std::to_string(i % 5000)}, 0));
+      other.lookups += CacheShares::kBusyLookups;
+      options.cache_shares->adjust(1, other, monotonic_now(), [](std::size_t) {});
+    }
+  };
+  write_until([](std::uint64_t bytes) { return bytes > kTotal / 8 * 7; });
+  other.bytes = kTotal;
+  write_until([](std::uint64_t bytes) { return bytes <= kTotal / 2; });
+  EXPECT_EQ(status().max_key_cache_bytes, kTotal / 2);
 }
 
 // Whoever has sent the script, and whatever the thread that answers heartbeats brings.

@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/thread_name.h"
 
 namespace kv {
 namespace {
@@ -39,6 +40,7 @@ void ServerQueue::start() {
 }
 
 void ServerQueue::run() {
+  name_this_thread("grpc");
   void* tag = nullptr;
   for (bool ok = false; queue_->Next(&tag, &ok); ++turns_ended_) {
     ++turns_begun_;
