@@ -16,6 +16,11 @@ size_scenario() { run_child "$KV_ROOT/bench/size" --three --rounds "$rounds" --s
 at-rest_scenario() { run_child "$KV_ROOT/bench/at_rest" --keys "$keys"; }
 set_scenario() { run_child "$KV_ROOT/bench/set" --elements "$keys" --sample $((keys / 10)); }
 
+# cpu_shares PART
+cpu_shares() { run_child /usr/bin/python3 -B "$KV_ROOT/bench/cpu_shares.py" "$1" "$bench_folder" "$bench_port" "$seconds"; }
+nodes_scenario() { cpu_shares nodes; }
+threads_scenario() { cpu_shares threads; }
+
 layout_scenario() {
   local sizes
   IFS=, read -ra sizes <<<"$nodes"
