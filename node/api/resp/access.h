@@ -12,10 +12,12 @@
 #include <string>
 #include <variant>
 
+#include "node/api/resp/auth/password_file.h"
 #include "node/api/resp/blocking/queues.h"
 #include "node/api/resp/calls.h"
 #include "node/api/resp/client_list.h"
 #include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/cluster/slot_owners.h"
 #include "node/api/resp/database/cursors.h"
 #include "node/api/resp/diagnostics/command_counts.h"
 #include "node/api/resp/diagnostics/error_counts.h"
@@ -40,6 +42,7 @@ struct RedisAccess {
   PubSub& pubsub;
   Subscribers subscribers{pubsub};
   Primaries primaries{nodes.ring, pubsub};
+  SlotOwners slot_owners{nodes.buckets};  // Only used in cluster mode.
   ScriptCache scripts{};
   FunctionStore functions{};
   Cursors cursors{};
@@ -57,7 +60,7 @@ struct RedisAccess {
 
   // Settings.
   std::chrono::milliseconds login_time{};  // How long a client may take to log in.
-  std::string password{};                  // The content of redis_password_file, or empty.
+  RedisPassword password{};                // The content of redis_password_file, or empty.
   std::string version{};                   // The node's software version.
   Level level = Level::kOne;               // The consistency level of clients that choose none.
   Durability durability = Durability::kOs;
@@ -90,9 +93,6 @@ struct RedisAccess {
 
   // Set when the server stops. Commands with many steps then end early with an error.
   std::atomic<bool> is_stopping{false};
-
-  // Returns the server mode as HELLO and INFO report it.
-  const char* mode_name() const { return mode == RedisMode::kCluster ? "cluster" : "standalone"; }
 
   // Returns a task that completes on one of the server's threads after `time`.
   Task<std::monostate> delay(std::chrono::milliseconds time) const {

@@ -35,7 +35,7 @@ class ClientState : public ::testing::Test {
   }
 
   int pushes_ = 0;
-  const std::string password_;
+  const RedisPassword password_{};
   MemoryAccount memory_{MemoryBudget::unlimited()};
   PubSub pubsub_;
   Subscribers subscribers_{pubsub_};

@@ -293,7 +293,7 @@ absl::Status RedisServer::start(Options options) {
         "or [tls] for users, or take an address of this machine alone, such as 127.0.0.1"));
   }
   impl_->access.nodes.strict_databases = options.strict_databases;
-  impl_->access.password = options.password;
+  set_password(options.password);
   impl_->access.authorizer = options.authorizer;
   if (options.authorizer != nullptr)
     options.authorizer->on_change([pubsub = &impl_->access.pubsub] { pubsub->review_all(); });
@@ -370,6 +370,10 @@ RedisMetrics RedisServer::metrics() const {
     if (each.calls > 0 || each.name == "get" || each.name == "set")
       metrics.commands.push_back(each);
   return metrics;
+}
+
+void RedisServer::set_password(const std::string& password) {
+  impl_->access.password.set(password);
 }
 
 int RedisServer::port() const { return impl_->acceptor.local_endpoint().port(); }

@@ -49,6 +49,8 @@ class RedisServer {
   // which and why.
   absl::Status start(Options options);
   void stop();
+  // Replaces the password that start() was given. Clients stay logged in. Thread-safe.
+  void set_password(const std::string& password);
 
   int port() const;                   // once started
   std::uint64_t commands() const;     // since then

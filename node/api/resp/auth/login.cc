@@ -72,8 +72,8 @@ void RedisLogin::log_in_by_file(const std::string& password,
   };
   if (password_.empty()) return conclude({});  // where no password is asked for, Redis takes any
   if (authorizer_ != nullptr)
-    return authorizer_->check_password_of_file(origin_, password_, password, conclude);
-  if (auth::fingerprint({password}) == auth::fingerprint({password_})) return conclude({});
+    return authorizer_->check_password_of_file(origin_, password_.get(), password, conclude);
+  if (auth::fingerprint({password}) == auth::fingerprint({password_.get()})) return conclude({});
   done(wrong_password());
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "node/api/resp/auth/password_file.h"
 #include "node/base/mutex.h"
 #include "node/redis/table/arguments.h"
 #include "node/service/auth/authorizer.h"
@@ -18,8 +19,8 @@ class RedisLogin {
  public:
   static constexpr char kDefaultUser[] = "default";
 
-  // Both outlive it. `authorizer`: null if there are no users. `password`: of redis_password_file, or empty.
-  RedisLogin(auth::Authorizer* authorizer, const std::string& password, tls::Origin origin)
+  // Both outlive it. `authorizer`: null if there are no users. A client stays logged in when `password` changes.
+  RedisLogin(auth::Authorizer* authorizer, const RedisPassword& password, tls::Origin origin)
       : authorizer_(authorizer), password_(password), origin_(std::move(origin)) {}
 
   // Calls back once, on any thread. If it fails, the client stays who it was.
@@ -77,7 +78,7 @@ class RedisLogin {
   void note_refused(const absl::Status& why) const;
 
   auth::Authorizer* const authorizer_;
-  const std::string& password_;
+  const RedisPassword& password_;
   const tls::Origin origin_;
   mutable std::atomic<std::uint64_t> free_at_{0};  // a version of the users
   mutable TimeOfParts time_of_parts_;

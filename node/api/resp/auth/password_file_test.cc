@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <fstream>
+#include <vector>
 
 namespace kv {
 namespace {
@@ -34,6 +35,18 @@ TEST(PasswordFile, IsRefusedWithItsNameAndTheReason) {
   EXPECT_THAT(refusal(std::string("s\0\r\0\n\0", 6)), HasSubstr("save it as UTF-8"));
   EXPECT_THAT(std::string(read_password("/nowhere/password").status().message()),
               HasSubstr("/nowhere/password cannot be read"));
+}
+
+TEST(PasswordFile, AChangeCountsOnlyWhenItIsValidAndComplete) {
+  const std::string path = testing::TempDir() + "/changing-password";
+  std::vector<std::string> changes;
+  PasswordFileWatcher watcher(path, "old",
+                              [&](const std::string& each) { changes.push_back(each); });
+  for (const char* content : {"old", "old", "", "", "n", "new", "new\n", "new", "old", "old"}) {
+    std::ofstream(path) << content;
+    watcher.poll();
+  }
+  EXPECT_THAT(changes, testing::ElementsAre("new", "old"));
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ using testing::StartsWith;
 
 // Every command about keys. "<" is a key that it reads, ">" one that it may change; the letter is the key's type (kKeysOfEachType).
 constexpr char kAboutKeys[] = R"(
+DELEX >s IFNE x; DELIFEQ >s 1; DIGEST <s
 APPEND >s x; DECR >s; DECRBY >s 1; FENCE <s 1; GET <s; GETDEL >s; GETEX >s EX 9999; GETRANGE <s 0 1; GETSET >s 2; INCR >s; INCRBY >s 1
 INCRBYFLOAT >s 1; LCS <s <s; MGET <s <s; MSET >s 2 >n 2; MSETNX >n 1 >m 1; PSETEX >s 999999 2; SET >s 2; SETEX >s 9999 2; SETNX >n 1
 SETRANGE >s 0 2; STRLEN <s; SUBSTR <s 0 1; BITCOUNT <s; BITFIELD >s SET u8 0 1; BITFIELD_RO <s GET u8 0; BITOP OR >n <s <s; BITPOS <s 1
@@ -659,7 +660,7 @@ TEST_F(RedisRights, ThePasswordOfTheFileCountsUntilThereIsAUserDefault) {
 TEST_F(RedisRights, AnotherMachineNeedsALoginAlsoWhileThatIsOptional) {
   start_guarded();
   ASSERT_EQ(once("PING"), "+PONG|");
-  const std::string no_password;
+  const RedisPassword no_password{};
   EXPECT_TRUE(RedisLogin(&authorizer_, no_password, {.is_loopback = true}).is_known());
   EXPECT_FALSE(RedisLogin(&authorizer_, no_password, {.is_tls = true}).is_known());
 }
