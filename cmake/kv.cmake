@@ -29,7 +29,7 @@ set(KV_OPTIMISED_TESTS "laws_test")
 
 # Code that no read or write of a node passes through: command lines, configuration and reports. A release build compiles it with
 # -O1. Less would slow down the rest, too: of a template that several libraries instantiate, the linker keeps any one copy.
-set(KV_COLD "kvnode|kv_(cli|cli_backup|cli_commands|cluster_health|config|log|overview|proto_overview|reports|server)")
+set(KV_COLD "kvnode|kv_(cli|cli_backup|cli_commands|cli_kubernetes|cluster_health|config|log|overview|proto_overview|reports|server)")
 set(KV_COLD_OPTIONS $<$<CONFIG:Release>:-O1>)
 function(kv_optimise_less_if_cold name)
   if(name MATCHES "^(${KV_COLD})$")

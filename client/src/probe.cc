@@ -22,16 +22,20 @@ Probe::Probe(const std::string& address, Time connect_by) {
   addrinfo* found = nullptr;
   const std::string port = address.substr(address.rfind(':') + 1);
   if (::getaddrinfo(host_of(address).c_str(), port.c_str(), &hints, &found) != 0) return;
+  bool was_silent = false;
   for (const addrinfo* each = found; each != nullptr && !is_open(); each = each->ai_next) {
     socket_ = ::socket(each->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     const bool has_begun =
         ::connect(socket_, each->ai_addr, each->ai_addrlen) == 0 || errno == EINPROGRESS;
-    int error = 0;
+    int error = has_begun ? ETIMEDOUT : errno;
     socklen_t size = sizeof(error);
-    if (!has_begun || !waits_for(POLLOUT, connect_by) ||
-        ::getsockopt(socket_, SOL_SOCKET, SO_ERROR, &error, &size) != 0 || error != 0)
-      close();
+    if (has_begun && waits_for(POLLOUT, connect_by))
+      ::getsockopt(socket_, SOL_SOCKET, SO_ERROR, &error, &size);
+    if (error != 0) close();
+    was_refused_ |= error == ECONNREFUSED;
+    was_silent |= error == ETIMEDOUT;
   }
+  if (is_open() || was_silent) was_refused_ = false;
   ::freeaddrinfo(found);
 }
 

@@ -22,6 +22,8 @@ class Probe {
 
   // It was connected, and the other side has not been seen to close it.
   bool is_open() const { return socket_ >= 0; }
+  // The host has answered that nothing listens at the port, and none of its addresses was silent.
+  bool was_refused() const { return was_refused_; }
 
   // The next bytes that come after `question`, which is short; empty: none in time, or closed.
   std::string ask(absl::string_view question, Time until);
@@ -31,6 +33,7 @@ class Probe {
   void close();
 
   int socket_ = -1;
+  bool was_refused_ = false;
 };
 
 }  // namespace kv::client

@@ -1,6 +1,6 @@
 # docs/kubernetes.md shows how to install, scale and upgrade.
 
-# Found a new cluster. It counts only for `helm install`.
+# Found a new cluster. It has no effect once the cluster has worked.
 found: false
 # Or become a further region of a running cluster: the host names of some of its nodes.
 join: []
@@ -37,14 +37,14 @@ tls:
   required: everything # or nodes, or nothing
 
 storage:
-  size: 10Gi
+  size: 10Gi # may be raised, if the storage class allows volume expansion
   className: "" # default: that of the Kubernetes cluster
 
 resources:
   requests: { cpu: "1", memory: 2Gi }
   limits: { memory: 2Gi }
 
-# Of the Jobs that scale and back up.
+# Of the controller, and of the Jobs that scale and back up.
 jobResources:
   requests: { cpu: 100m, memory: 128Mi }
   limits: { memory: 1Gi }
@@ -61,8 +61,8 @@ tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 
-# A pod stops only when the others can do without it. Kubernetes needs a limit for that wait: a year.
-terminationGracePeriodSeconds: 31536000
+# How long a deleted or evicted pod waits until the others can do without it. An update waits before it deletes a pod, without a limit.
+terminationGracePeriodSeconds: 600
 
 # A ServiceMonitor and a PrometheusRule, for the Prometheus Operator.
 monitoring:

@@ -49,7 +49,6 @@ labels: {{- include "dunlin.labels" (first .) | nindent 2 }}
 
 {{/* What all pods share. It ends with the volumes, so that more can follow. */}}
 {{- define "dunlin.pod" -}}
-automountServiceAccountToken: false
 enableServiceLinks: false
 imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
@@ -84,6 +83,13 @@ volumeMounts:
   {{- end }}
 {{- end }}
 
+{{/* The same for the controller and the hook. If the nodes stay at 0.3, whose kv lacks their commands, they use the chart's version. */}}
+{{- define "dunlin.toolContainer" -}}
+{{- $values := deepCopy .Values }}
+{{- if hasPrefix "0.3." $values.image.tag }}{{ $_ := set $values.image "tag" "" }}{{ end }}
+{{- include "dunlin.container" (dict "Values" $values "Chart" .Chart) }}
+{{- end }}
+
 {{/* A node's certificate makes kv an admin. While TLS is optional, some nodes may not have it yet. */}}
 {{- define "dunlin.kvCredentials" -}}
 {{- if and .Values.tls.secret (ne .Values.tls.required "nothing") -}}
@@ -99,37 +105,22 @@ volumeMounts:
 {{ include "dunlin.kvCredentials" . }}
 {{- end }}
 
-{{/* The spec of a Job. Takes a list: the context, and further arguments of `kv cluster scale`. */}}
-{{- define "dunlin.scale" -}}
-{{- $arguments := rest . }}
-{{- with first . -}}
-podFailurePolicy:
-  rules:
-    {{- /* After 8, a retry would store an outdated number. */}}
-    - { action: FailJob, onExitCodes: { operator: In, values: [2, 4, 8] } }
-template:
-  metadata:
-    labels: {{- include "dunlin.labels" . | nindent 6 }}
-      app.kubernetes.io/component: scale
-  spec:
-    restartPolicy: Never
-    {{- /* As process 1, kv does not end on SIGTERM. It may be killed at any point. */}}
-    terminationGracePeriodSeconds: 1
-    {{- include "dunlin.pod" . | nindent 4 }}
-    containers:
-      - name: scale
-        command: [/bin/kv, cluster, scale, {{ include "dunlin.name" . }}]
-        args:
-          - --nodes={{ .Values.replicas }}
-          - --domain={{ include "dunlin.domain" . }}
-          {{- if .Values.join }}
-          - --region-replicas={{ .Values.replicationFactor }}
-          {{- end }}
-          {{- range $arguments }}
-          - {{ . }}
-          {{- end }}
-        env: {{- include "dunlin.jobEnvironment" . | nindent 10 }}
-        resources: {{ toJson .Values.jobResources }}
-        {{- include "dunlin.container" . | nindent 8 }}
+{{/* The arguments that `kv cluster scale` and `kv cluster control` share. */}}
+{{- define "dunlin.group" -}}
+- {{ include "dunlin.name" . }}
+- --nodes={{ .Values.replicas }}
+- --domain={{ include "dunlin.domain" . }}
+{{- if .Values.join }}
+- --region-replicas={{ .Values.replicationFactor }}
 {{- end }}
+{{- end }}
+
+{{/* The level at which a node must be safe to stop. With fewer than three copies, QUORUM may need them all. */}}
+{{- define "dunlin.stopLevel" -}}
+{{ if lt (int .Values.replicationFactor) 3 }}- --level=one{{ end }}
+{{- end }}
+
+{{/* Ties the controller to the StatefulSet of the same values. Release.Revision is always 1 in `helm template`. */}}
+{{- define "dunlin.revision" -}}
+{{ list .Chart.Version .Values | toJson | sha256sum | trunc 16 }}
 {{- end }}

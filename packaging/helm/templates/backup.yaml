@@ -23,6 +23,7 @@ spec:
             app.kubernetes.io/component: {{ $action }}
         spec:
           restartPolicy: Never
+          automountServiceAccountToken: false
           {{- include "dunlin.pod" $ | nindent 10 }}
             - { name: backups, persistentVolumeClaim: { claimName: {{ quote $.Values.backup.claim }} } }
           containers:

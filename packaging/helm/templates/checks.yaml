@@ -27,8 +27,8 @@
 {{- $kept := include "dunlin.keptVolumes" . }}
 {{- /* `helm template` does not. */}}
 {{- $seesCluster := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
-{{- if and $kept .Values.found }}
-{{- fail (printf "found=true, but an earlier install has left the volumes %s: install without found to use them, or delete them" $kept) }}
+{{- if and $kept .Values.found (not (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-founded"))) }}
+{{- fail (printf "found=true, but an earlier install has left the volumes %s, and no record of a working cluster. If its pods never became ready, run `kubectl -n %s delete pvc %s` and repeat this command. If the volumes hold a cluster's data, install without found" $kept .Release.Namespace (replace "," "" $kept)) }}
 {{- else if and $seesCluster (not (or $kept .Values.found .Values.join)) }}
 {{- fail "there are no volumes of an earlier install: set found=true for a new cluster, or join for a further region" }}
 {{- end }}

@@ -5,6 +5,12 @@ kind: ConfigMap
 metadata: {{- include "dunlin.metadata" (list . "-peers") | nindent 2 }}
 data:
   DUNLIN_PEERS: {{ include "dunlin.peers" . | quote }}
+  {{- /* An upgrade can repair a failed first install, but never allows founding if that did not. */}}
+  {{- $wasAllowed := dig "data" "DUNLIN_FOUNDERS" "" (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-peers")) }}
+  {{- if and .Values.found (not .Values.join) (or .Release.IsInstall $wasAllowed) }}
+  # Once the cluster works, the controller creates the ConfigMap {{ $name }}-founded, which overrides this with 0.
+  DUNLIN_FOUNDERS: {{ quote .Values.replicas }}
+  {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -17,19 +23,26 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "dunlin.metadata" (list . "") | nindent 2 }}
+  annotations:
+    dunlin/revision: {{ include "dunlin.revision" . | quote }}
+    dunlin/storage-size: {{ quote .Values.storage.size }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel # a node without data is not ready without the others
+  updateStrategy: { type: OnDelete } # the controller replaces the pods, since Kubernetes would not wait for one that is down
   selector:
     matchLabels: {{- include "dunlin.nodeLabels" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "dunlin.nodeLabels" . | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      {{- /* Otherwise the cluster autoscaler never drains a machine that has this emptyDir. */}}
+      annotations: {{ merge (dict) .Values.podAnnotations (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "tmp") | toJson }}
     spec:
+      automountServiceAccountToken: false
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
       {{- include "dunlin.pod" . | nindent 6 }}
+        - { name: tmp, emptyDir: {} } # where `kv migrate` keeps a snapshot
         {{- with .Values.redis.passwordSecret }}
         - { name: redis, secret: { secretName: {{ quote . }} } }
         {{- end }}
@@ -51,12 +64,13 @@ spec:
         - name: kvnode
           {{- include "dunlin.container" . | nindent 10 }}
             - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
             {{- if .Values.redis.passwordSecret }}
             - { name: redis, mountPath: /run/secrets/redis, readOnly: true }
             {{- end }}
           envFrom:
             - configMapRef: { name: {{ $name }}-peers }
-            - configMapRef: { name: {{ $name }}-founding, optional: true }
+            - configMapRef: { name: {{ $name }}-founded, optional: true }
           env:
             - { name: DUNLIN_NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: DUNLIN_CLUSTER, value: {{ quote .Values.cluster }} }
@@ -114,9 +128,7 @@ spec:
                   - --wait
                   - --while-resolves={{ include "dunlin.domain" . }}.
                   - --timeout=20s
-                  {{- if lt (int .Values.replicationFactor) 3 }}
-                  - --level=one # QUORUM may need every copy
-                  {{- end }}
+                  {{- include "dunlin.stopLevel" . | nindent 18 }}
           {{- end }}
           # /alive answers from the first moment of a start, so a long recovery needs no startup probe.
           livenessProbe:
@@ -137,4 +149,9 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: { storage: {{ quote .Values.storage.size }} }
+          {{- /* Kubernetes rejects any change of this template, so the controller grows the claims themselves. */}}
+          {{- $size := .Values.storage.size }}
+          {{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
+          {{- $size = .spec.resources.requests.storage }}
+          {{- end }}
+          requests: { storage: {{ quote $size }} }

@@ -2,7 +2,6 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
-#include <netdb.h>
 
 #include <algorithm>
 #include <chrono>
@@ -15,6 +14,8 @@
 #include "client/cli/commands/advice.h"
 #include "client/cli/commands/cluster/cluster_scale.h"
 #include "client/cli/commands/cluster/health.h"
+#include "client/cli/commands/cluster/kubernetes/controller.h"
+#include "client/cli/commands/cluster/probes.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/io/output.h"
 #include "client/cli/text/human.h"
@@ -183,18 +184,25 @@ std::string loss_warning(const client::ClusterState& state,
   return "";
 }
 
+// The chart's hook gets these variables from the ConfigMaps of the installed release, if any.
+bool is_founded_by_environment() {
+  const char* const founders = std::getenv("DUNLIN_FOUNDERS");
+  return std::getenv("DUNLIN_PEERS") != nullptr &&
+         (founders == nullptr || std::string(founders) == "0");
+}
+
 class ClusterCommand : public ClientCommand {
  public:
   void declare(Flags& flags) override {
     flags
         .choice("ACTION", action_,
                 names({"status", "plan", "commit", "abort", "safe-to-stop", "upgrade", "pin",
-                       "unpin", "recover", "scale"}),
+                       "unpin", "recover", "scale", "control"}),
                 "What to do")
         .required();
     flags.text("NAME", "", name_,
                "For safe-to-stop: a node [$DUNLIN_NODE]. For pin and unpin: a Redis database. For "
-               "scale: a group");
+               "scale and control: a group");
     flags.text("REGION", "", region_, "For pin");
     flags.repeated("--add", "ID=HOST:PORT", adds_,
                    "For plan: a node that runs, and its address for clients; may be repeated");
@@ -214,10 +222,13 @@ class ClusterCommand : public ClientCommand {
     flags.choice("--only", only_, names({"remove", "add"}), "For scale: one half of it");
     flags.number("--region-replicas", region_replicas_, 1, 9,
                  "For scale: further replicas of each key, if the group has no member yet");
+    flags.on("--if-founded", if_founded_,
+             "For scale: do nothing if DUNLIN_PEERS is unset, or DUNLIN_FOUNDERS is above 0");
+    flags.text("--revision", "TEXT", revision_, "For control: the StatefulSet's dunlin/revision");
     flags.on("--wait", waits_,
              "For safe-to-stop: ask again until it is safe, or the node has ended");
     flags.text("--while-resolves", "HOST", while_resolves_,
-               "With --wait: give up once DNS says that this name does not exist");
+               "With --wait or scale: give up once DNS says that this name does not exist");
     flags.on("--yes", is_sure_, "With --lost or recover: do not ask, also on a terminal");
   }
 
@@ -231,8 +242,8 @@ class ClusterCommand : public ClientCommand {
     if (const absl::Status scaling = check_scaling(); !scaling.ok()) return scaling;
     if (waits_ && action_ != "safe-to-stop")
       return absl::InvalidArgumentError("--wait goes with cluster safe-to-stop only");
-    if (!waits_ && !while_resolves_.empty())
-      return absl::InvalidArgumentError("--while-resolves goes with --wait only");
+    if (!waits_ && action_ != "scale" && !while_resolves_.empty())
+      return absl::InvalidArgumentError("--while-resolves goes with --wait and cluster scale only");
     const bool recovers = action_ == "recover";
     if (recovers == without_.empty() || (!recovers && is_dry_run_))
       return absl::InvalidArgumentError(
@@ -269,14 +280,19 @@ class ClusterCommand : public ClientCommand {
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     if (action_ == "safe-to-stop")
       return waits_ ? await_safe(options, client, console) : advise(options, client, console);
+    if (action_ == "control") return kubernetes::control(scaling(), revision_, options, console);
+    if (if_founded_ && !is_founded_by_environment()) {
+      console.err << remark_line("there is no cluster to scale yet", options.output);
+      return kOk;
+    }
     const bool changes = action_ != "status" && !is_dry_run_;
     if (action_ == "recover" && !is_dry_run_)
       if (const ExitCode code = confirm_recovery(options, client, console); code != kOk)
         return code;
     if (!lost_.empty())
       if (const ExitCode code = confirm_loss(options, client, console); code != kOk) return code;
-    const auto state =
-        action_ == "scale" ? scale(scaling(), options, console) : request(client, options.timeout);
+    const auto state = action_ == "scale" ? scale(scaling(), while_resolves_, options, console)
+                                          : request(client, options.timeout);
     if (!state.ok()) {
       client::Failure failure = state.failure();
       if (changes && failure.code == absl::StatusCode::kDeadlineExceeded)
@@ -307,17 +323,25 @@ class ClusterCommand : public ClientCommand {
     if (action_ == "pin") return takes(2, "a BUCKET and a REGION, as in: pin redis0 eu");
     if (action_ == "unpin") return takes(1, "a BUCKET");
     if (action_ == "scale") return takes(1, "a GROUP, as in: scale dunlin --nodes 5");
+    if (action_ == "control") return takes(1, "a GROUP, the name of a StatefulSet");
     return takes(0, "no further argument");
   }
 
   absl::Status check_scaling() const {
-    if (action_ != "scale")
-      return nodes_ + region_replicas_ == 0 && domain_.empty() && only_.empty()
+    if ((action_ == "control") == revision_.empty())
+      return absl::InvalidArgumentError(revision_.empty()
+                                            ? "cluster control takes --revision"
+                                            : "--revision goes with cluster control only");
+    if (action_ != "scale" && (if_founded_ || !only_.empty()))
+      return absl::InvalidArgumentError("--only and --if-founded go with cluster scale only");
+    if (action_ != "scale" && action_ != "control")
+      return nodes_ + region_replicas_ == 0 && domain_.empty()
                  ? absl::OkStatus()
                  : absl::InvalidArgumentError(
-                       "--nodes, --domain, --only and --region-replicas go with cluster scale "
+                       "--nodes, --domain and --region-replicas go with cluster control and scale "
                        "only");
-    if (nodes_ == 0) return absl::InvalidArgumentError("cluster scale takes --nodes N");
+    if (nodes_ == 0)
+      return absl::InvalidArgumentError(absl::StrCat("cluster ", action_, " takes --nodes N"));
     const auto fits = [](unsigned char c) {
       return absl::ascii_isalnum(c) || c == '-' || c == '.';
     };
@@ -401,24 +425,26 @@ class ClusterCommand : public ClientCommand {
     return finish_output(advice->is_safe ? kOk : kTimedOut, options.output, console);
   }
 
-  // A DNS server that fails or is silent says nothing about the name.
-  bool is_name_gone() const {
-    if (while_resolves_.empty()) return false;
-    addrinfo* found = nullptr;
-    const int error = getaddrinfo(while_resolves_.c_str(), nullptr, nullptr, &found);
-    if (error == 0) freeaddrinfo(found);
-    return error == EAI_NONAME;
+  // Returns true if the node's port is closed, or if a node answers and knows no such member. How
+  // a request has failed proves nothing: gRPC also fails at once after a stall has ended a connection.
+  bool has_node_ended(const Options& options, client::Client& client) const {
+    const std::vector<client::NodeStatus> nodes = client.status(aside(options));
+    const auto node = std::ranges::find(nodes, name_, &client::NodeStatus::id);
+    if (node != nodes.end()) return is_port_closed(node->address);
+    return std::ranges::any_of(nodes, [](const auto& each) { return each.report.has_value(); }) ||
+           std::ranges::all_of(options.endpoints, is_port_closed);
   }
 
-  // A node whose port is closed serves nobody, and asking it fails at once. A silent one may be slow.
   ExitCode await_safe(const Options& options, client::Client& client, Console& console) const {
     constexpr int kMostFailures = 3;  // in a row
     for (int failures = 0;;) {
-      const auto began = std::chrono::steady_clock::now();
       const ExitCode code = advise(options, client, console);
-      const bool is_slow = std::chrono::steady_clock::now() - began >= options.timeout / 4;
-      failures = (code == kTimedOut || is_slow) && !is_name_gone() ? 0 : failures + 1;
-      if (code == kOk || failures == kMostFailures) return code;
+      if (code == kOk) return code;
+      const bool is_futile = code == kNotAllowed ||
+                             look_up(while_resolves_) == NameLookup::kNoSuchName ||
+                             (code != kTimedOut && has_node_ended(options, client));
+      failures = is_futile ? failures + 1 : 0;
+      if (failures == kMostFailures) return code;
       std::this_thread::sleep_for(std::chrono::seconds(1));
     }
   }
@@ -441,6 +467,8 @@ class ClusterCommand : public ClientCommand {
   std::uint64_t region_replicas_ = 0;
   std::string domain_;
   std::string only_;
+  bool if_founded_ = false;
+  std::string revision_;
 };
 
 }  // namespace
@@ -460,6 +488,8 @@ CommandEntry cluster_command() {
                 a limit, and never gives a node up. Exit code 8 if another number
                 is stored meanwhile. --only remove needs no new node to run yet;
                 --only add stores nothing, and adds once the number is stored
+  control       the controller that the Helm chart runs: adds new pods as scale
+                does, grows their volumes, and updates them when that is safe
   safe-to-stop  exit code 0 if enough other nodes have all that the node has,
                 clients at --level would not miss it, and the others can vote on
                 changes of the members; 9 if not within --timeout
