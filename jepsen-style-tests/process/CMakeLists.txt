@@ -58,9 +58,11 @@ foreach(script IN ITEMS
     redis_api/redis_inline
     redis_api/redis_numbers
     redis_api/redis_removals
+    redis_api/redis_slots
     redis_api/redis_tools
     redis_api/redis_tracking
     redis_api/scan
+    redis_api/sharded
 )
   get_filename_component(name ${script} NAME)
   add_test(NAME e2e_${name}_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py")

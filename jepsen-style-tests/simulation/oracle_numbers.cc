@@ -109,8 +109,9 @@ void Oracle::check_numbers() {
 void Oracle::check_counters() {
   if (lost_something_) return;
   for (const OfKey* key : stored_keys()) {
-    if (!storage::policy_of(*key->name).adds() || layout::is_in_sharded_database(*key->name))
-      continue;
+    if (!storage::policy_of(*key->name).adds()) continue;
+    // In format 1, a sharded database stores no resets.
+    if (cluster_->first_format() < 2 && layout::is_in_sharded_database(*key->name)) continue;
     const std::size_t first = first_replica(key->partition);
     const FixedPoint number = number_shown(*key->name, first);
     const auto right = additions_.total(*key->name, mirror(first, key->partition).clock);

@@ -1,7 +1,9 @@
 #include "jepsen-style-tests/simulation/plan.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -437,6 +439,19 @@ std::string_view workload_of(std::uint64_t seed) {
   return seed % 100 >= 92 && seed % 100 < 98 ? "redis" : "key-value";
 }
 
+// The ranges avoid the seeds that kept_seeds.txt and planted_seeds.txt name.
+BucketLayout redis_layout_of(std::uint64_t seed) {
+  if (workload_of(seed) == "redis")
+    return seed % 100 >= 95 ? BucketLayout::kSingle : BucketLayout::kHashed;
+  constexpr std::array<std::pair<std::uint64_t, std::uint64_t>, 6> kSharded{
+      {{324, 328}, {329, 333}, {454, 460}, {682, 691}, {693, 700}, {770, 788}}};
+  const bool is_sharded = std::ranges::any_of(kSharded, [seed](const auto& range) {
+    return seed % 1000 >= range.first && seed % 1000 < range.second;
+  });
+  if (!is_sharded) return BucketLayout::kSingle;
+  return seed % 2 == 0 ? BucketLayout::kHashed : BucketLayout::kSlots;
+}
+
 std::uint32_t newest_format_of(std::uint64_t seed) {
   return seed / 1000 % 4 == 2 ? kOrderFormat - 1 : kLatestFormat;
 }
@@ -488,7 +503,7 @@ Plan make_plan(std::uint64_t seed) {
   const Weights weights = make_weights(rng);
   plan.redis = workload == "redis";
   if (plan.redis) {
-    plan.cluster.redis_is_single_partition = seed % 100 >= 95;
+    plan.cluster.redis_layout = redis_layout_of(seed);
     if (Rng grace = stream(seed, "grace"); grace.below(2) == 0)
       plan.cluster.core.expiry_grace_ms = grace.between(1, 3000);
     plan.policies = {""};
@@ -525,7 +540,8 @@ std::string describe(const Plan& plan) {
       plan.sessions ? " clients with sessions, " : " clients, ",
       plan.watchers ? absl::StrCat("watchers of ", c.kept_changes, " commits, ") : "",
       plan.history ? "their history judged, " : "", plan.redis ? "of Redis, " : "",
-      c.redis_is_single_partition ? "all keys in one partition, " : "",
+      c.redis_layout == BucketLayout::kSingle ? "all keys in one partition, " : "",
+      c.redis_layout == BucketLayout::kSlots ? "hash slots, " : "",
       plan.bank.has_value() ? describe_bank(*plan.bank) : "", "format ", c.voted_format, ", ",
       plan.one_server ? "judged as one server, " : "",
       plan.regions_redis ? "judged by the merge table, " : "",

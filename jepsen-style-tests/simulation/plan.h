@@ -183,6 +183,9 @@ std::string_view workload_of(std::uint64_t seed);
 constexpr std::array<std::string_view, 7> kWorkloads{
     "bank", "one-server", "merge-table", "purposes", "sequential", "redis", "key-value"};
 
+// Returns the layout of the database of a seed whose workload uses Redis commands.
+BucketLayout redis_layout_of(std::uint64_t seed);
+
 // Returns the newest disk format with which the seed's cluster may begin. In a quarter of the seeds
 // that is the one before kOrderFormat, under which Redis data is replicated key by key.
 std::uint32_t newest_format_of(std::uint64_t seed);

@@ -13,7 +13,9 @@ ClusterOptions make_one_server_cluster(std::uint64_t seed) {
   const std::uint64_t nodes = 3 + rng.below(3);
   options.shards.assign(nodes, static_cast<std::uint32_t>(1 + rng.below(2)));
   if (nodes == 5 && rng.below(2) == 0) options.n = 5;
-  options.redis_is_single_partition = true;
+  options.redis_layout = redis_layout_of(seed);
+  if (options.redis_layout != BucketLayout::kSingle)
+    options.shards.assign(nodes, 1);  // So that one request makes a node hand over everything.
   if (rng.below(3) == 0) options.max_turn_delay_us = rng.between(100, 5'000);
   CoreOptions& core = options.core;
   if (stream(seed, "voted format").below(4) != 0) options.voted_format = core.format = 2;
@@ -144,7 +146,11 @@ void add_pipelines(Plan& plan) {
 // A third each: the first format, the latest, and a vote on it while clients write.
 void choose_format(Plan& plan) {
   Rng rng = stream(plan.seed, "format");
-  const std::uint64_t choice = rng.below(3);
+  std::uint64_t choice = rng.below(3);
+  // Slots need the latest format. In format 1, a sharded database stores no resets of counters.
+  if (plan.cluster.redis_layout == BucketLayout::kSlots ||
+      (plan.cluster.redis_layout == BucketLayout::kHashed && plan.cluster.voted_format < 2))
+    choice = 1;
   if (choice == 1) plan.cluster.voted_format = plan.cluster.core.format = kLatestFormat;
   plan.upgrades = plan.cluster.core.votes = choice == 2;
   if (!plan.upgrades) return;

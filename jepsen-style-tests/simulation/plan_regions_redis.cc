@@ -21,7 +21,7 @@ ClusterOptions make_regional_cluster(std::uint64_t seed) {
   options.n = static_cast<std::uint32_t>(options.regions.size());
   options.partitions = 1;
   options.region_delay_us = 1000 * rng.between(25, 75);  // a round trip takes twice that
-  options.redis_is_single_partition = true;
+  options.redis_layout = redis_layout_of(seed);
   options.voted_format = options.core.format =
       workload_of(seed) == "purposes" ? kLatestFormat : newest_format_of(seed);
   options.core.run_script = run_named_script;

@@ -146,7 +146,7 @@ void Scene::make_cluster(const Words& words) {
     if (option == "large") options.core.orders.leaves_at_once = value;
     if (option == "groups") options.core.replication.has_groups = value != 0;
     if (option == "format") options.voted_format = options.core.format = value;
-    if (option == "whole") options.redis_is_single_partition = true;
+    if (option == "whole") options.redis_layout = BucketLayout::kSingle;
     if (option == "strict") options.core.recovers_votes = true;
     if (option == "window") options.core.requests.window_ms = value;
     if (option == "archive") options.core.requests.archive_batch = value;
@@ -290,7 +290,8 @@ std::string Scene::read(const Words& words) {
   return describe(reply);
 }
 
-// redis NODE COMMAND ARGUMENT... [now|&]: of one client, whichever nodes it uses; redis-other: of one that has seen nothing
+// redis NODE COMMAND ARGUMENT... [now|&]: of one client, whichever nodes it uses; redis-other: of one that has seen nothing;
+// redis-readonly: of such a client after READONLY
 std::string Scene::run_redis(const Words& words) {
   const std::size_t node = node_of(words.at(1));
   if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
@@ -299,10 +300,11 @@ std::string Scene::run_redis(const Words& words) {
                         cluster_->command(node, {words.begin() + 2, words.end() - 1}));
     return "";
   }
-  const bool is_other = words[0] == "redis-other";
+  const bool is_other = words[0] != "redis";
   const auto end = words.back() == "now" ? std::prev(words.end()) : words.end();
-  const ClientCommandReply answer = cluster_->answer_now(
-      node, {words.begin() + 2, end}, Level::kOne, is_other ? Clock{} : redis_seen_);
+  const ClientCommandReply answer = cluster_->answer_now(cluster_->command(
+      node, {words.begin() + 2, end}, 1000, Level::kOne, is_other ? Clock{} : redis_seen_,
+      {.may_be_stale = words[0] == "redis-readonly"}));
   if (answer.wrote.counter > 0 && !is_other)
     redis_seen_.add_run({answer.wrote.actor, 1, answer.wrote.counter});
   return absl::StrCat(redis::say(answer.reply), "\n");
@@ -635,7 +637,7 @@ std::string Scene::command(const Words& line) {
     out = write(words);
   else if (what == "get")
     out = read(words);
-  else if (what == "redis" || what == "redis-other")
+  else if (what == "redis" || what == "redis-other" || what == "redis-readonly")
     out = run_redis(words);
   else if (what == "show")
     out = show(words.at(1));

@@ -220,6 +220,9 @@ std::vector<Command> commands_to_send(const std::string& request) {
     return commands;
   }
   Command script{parts[0], kCommandsScript, "0"};
+  // In a sharded database, a declared key must lead the script to the partition of its hash tag.
+  if (const Command& first = commands.front(); first.size() > 1 && first[1].starts_with('{'))
+    script = {parts[0], kCommandsScript, "1", first[1]};
   for (const Command& command : commands) {
     script.push_back(absl::StrCat(command.size()));
     script.insert(script.end(), command.begin(), command.end());

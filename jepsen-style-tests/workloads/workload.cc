@@ -21,6 +21,11 @@ constexpr Weights kCompareAndSet{
 constexpr Weights kNumbers{.get = 1, .add = 3};
 constexpr Weights kLeases{.get = 5, .put_seen = 1, .put_absent = 5};
 
+Mix with_layout(BucketLayout layout, Mix mix) {
+  mix.layout = layout;
+  return mix;
+}
+
 Mix bank_in(const char* bucket, std::vector<Level> write_levels) {
   return {.policy = "bank",
           .weights = {.command = 1, .query = 1},
@@ -305,6 +310,13 @@ const std::vector<Workload> kWorkloads{
          "INCR, LPOP and SET NX, mostly at QUORUM, where no number, job or lock is granted twice",
      .mixes = {claims_in("redis0", {Level::kQuorum}),
                claims_in("redis1", {Level::kOne, Level::kQuorum, Level::kQuorum})},
+     .has_patient_clients = true},
+    {.name = "bank-sharded",
+     .text = "the requests of bank and unique at QUORUM, in sharded databases and ones with slots",
+     .mixes = {with_layout(BucketLayout::kHashed, bank_in("redis0", {Level::kQuorum})),
+               with_layout(BucketLayout::kSlots, bank_in("redis1", {Level::kQuorum})),
+               with_layout(BucketLayout::kHashed, claims_in("redis2", {Level::kQuorum})),
+               with_layout(BucketLayout::kSlots, claims_in("redis3", {Level::kQuorum}))},
      .has_patient_clients = true},
     {.name = "bank-regions",
      .text = "the requests of bank and unique in regional databases and in pinned ones",

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "jepsen-style-tests/history/history.h"
+#include "node/base/placement.h"
 #include "node/base/rng.h"
 
 namespace kv::workload {
@@ -52,6 +53,8 @@ struct Mix {
   // Clients speak the protocol of Redis, whose data behaves like that of the policy.
   bool by_redis = false;
   bool is_pinned = false;  // to the first region
+  // Of a Redis database. Unless it is kSingle, the keys of each bank or claim share a hash tag.
+  BucketLayout layout = BucketLayout::kSingle;
 };
 
 struct Workload {

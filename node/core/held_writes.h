@@ -2,7 +2,7 @@
 // The core applies the writes in one step when the last one arrives.
 //
 // Such a peer may never send the rest, so after 50 ms the core applies the part that has arrived. Once
-// format 3 is voted, every command of an unsharded database arrives in one message.
+// format 3 is voted, every command of a Redis database arrives in one message.
 // Not thread-safe: one shard owns it.
 #pragma once
 

@@ -1,13 +1,16 @@
 #include "node/core/maintenance_tasks.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "node/keyspace/keyspace.h"
 #include "node/replica/garbage_collection.h"
 #include "node/ring/quorum.h"
+#include "node/storage/keys.h"
 #include "node/strict/majority_time.h"
 
 namespace kv {
@@ -61,6 +64,54 @@ class PruneLogTask final : public MaintenanceTask {
   std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
     return prune_backlog(replica);
   }
+};
+
+// Ends atomic repair, which needs extra disk space, in a partition that has held no key of a Redis
+// database for some time. The wait spares a database that is often empty from switching back and forth.
+class RepairModeTask final : public MaintenanceTask {
+ public:
+  std::string_view name() const override { return "repair_mode"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    constexpr std::int64_t kIdleMs = 600'000;
+    if (!replica.has_transactional_keys()) return 0;
+    Idle& idle = idle_[replica.partition()];
+    if (replica.take_transactional_use()) idle = {step.now.mono, replica.clock()};
+    if (step.now.mono < after_ms(idle.since, kIdleMs) || replica.is_incomplete() ||
+        !replica.stable().covers(idle.clock))
+      return 0;
+    idle.since = step.now.mono;
+    return uncharged(replica.record_if_corrupt(unmark_if_empty(step.tx.view, replica, budget)));
+  }
+
+  std::uint64_t backlog(const Replica&, const BacklogQuery&) const override { return 0; }
+
+ private:
+  static absl::Status unmark_if_empty(const storage::View& view, Replica& replica,
+                                      WorkBudget budget) {
+    const std::string staged = storage::staged_prefix(replica.partition());
+    const auto pages = view.keys(storage::Family::kMeta, staged, storage::prefix_end(staged), 1);
+    if (!pages.ok() || !pages->empty()) return pages.status();
+    const std::string partition = storage::partition_prefix(replica.partition());
+    const std::string from = partition + static_cast<char>(PolicyKind::kRedis);
+    bool is_empty = true;
+    std::size_t visited = 0;
+    absl::Status status = view.scan(storage::Family::kObjects, from, storage::prefix_end(from),
+                                    [&](std::string_view key, std::string_view) {
+                                      is_empty =
+                                          !replica.is_transactional(key.substr(partition.size())) &&
+                                          ++visited < budget.entries;
+                                      return is_empty;
+                                    });
+    if (status.ok() && is_empty) replica.unmark_transactional();
+    return status;
+  }
+
+  struct Idle {
+    Instant since{};
+    Clock clock{};  // It has all writes of transactional keys.
+  };
+  std::map<Partition, Idle> idle_;
 };
 
 // Shortens a log that lagging peers have made too long.
@@ -278,6 +329,7 @@ void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& o
   scheduler.add(std::make_unique<RequestIdsTask>(options, peer_states));
   scheduler.add(std::make_unique<StripContextsTask>(peer_states, hlc));
   scheduler.add(std::make_unique<TrimConflictsTask>());
+  scheduler.add(std::make_unique<RepairModeTask>());
 }
 
 }  // namespace kv

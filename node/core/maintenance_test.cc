@@ -113,7 +113,7 @@ class MaintenanceTasks : public testing::Test {
     sim::ClusterOptions options;
     options.shards = {2, 1, 1};
     options.voted_format = 2;
-    options.redis_is_single_partition = true;
+    options.redis_layout = BucketLayout::kSingle;
     options.core.orders.leaves_at_once = 1;
     options.core.requests.window_ms = 2000;
     return options;

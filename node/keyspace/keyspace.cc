@@ -195,9 +195,11 @@ bool Keyspace::may_hold_garbage(std::string_view key, const Policy& policy) {
   return !layout::is_redis(key) || policy.adds();
 }
 
-// The key of a flush does not tell whether its database is sharded, so all flushes count.
+// The user key of a flush begins with the name of the bucket that it empties.
 bool Keyspace::is_transactional(std::string_view key) const {
-  return layout::is_redis(key) && (!layout::is_in_sharded_database(key) || layout::is_flush(key));
+  if (!layout::is_redis(key)) return false;
+  return layout::is_flush(key) ? !storage::user_key_of(key).starts_with(layout::kScriptsBucket)
+                               : !layout::is_shared_cache(storage::bucket_of(key));
 }
 
 // An object may hold later writes than the peer asked for. So a hash field travels with its expiry.

@@ -5,6 +5,7 @@
 
 #include "node/redis/database/all_keys.h"
 #include "node/redis/generic/key_info.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/table/commands.h"
 
 namespace kv::redis {
@@ -26,7 +27,7 @@ bool is_extended_exec(const Args& args) {
 
 Args encode(const Exec& exec) {
   const Args& first = exec.commands.front();
-  Args args{kExec, first.size() > 1 ? first[1] : "", std::to_string(exec.watched.size())};
+  Args args{kExec, first.size() > 1 ? routing_key(first) : "", std::to_string(exec.watched.size())};
   if (exec.is_extended) args.emplace(args.begin() + 2, kExtendedMark);
   for (const auto& [key, digest] : exec.watched) {
     args.push_back(key);

@@ -406,8 +406,10 @@ void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key,
   if (fresh.empty()) return;
   mark_dirty();
   state_.clock.join(fresh);
-  if (is_transactional(key))
+  if (is_transactional(key)) {
+    has_transactional_use_ = true;
     for (const Clock::Run& run : fresh.runs()) predecessors_.add({run.actor, run.last});
+  }
   if (peers_.empty()) {
     state_.pruned.join(fresh);  // nobody will ever ask for them
     return;
@@ -602,7 +604,10 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   KV_MARK(kWriteCopied);
   mark_dirty();
   state_.clock.add(plain.dot);
-  if (is_transactional(write.key)) predecessors_.add(plain.dot);
+  if (is_transactional(write.key)) {
+    has_transactional_use_ = true;
+    predecessors_.add(plain.dot);
+  }
   storage::LogEntry entry{false, write.key};
   if (write.request.has_value()) {
     KV_MARK(kRequestCopied);
@@ -842,7 +847,12 @@ void Replica::finish_full_transfer(const Clock& theirs) {
 // ---- Atomic repair ------------------------------------------------------------------------------
 
 void Replica::mark_transactional() {
+  has_transactional_use_ = true;
   if (!std::exchange(state_.is_transactional, true)) mark_dirty();
+}
+
+void Replica::unmark_transactional() {
+  if (std::exchange(state_.is_transactional, false)) mark_dirty();
 }
 
 void Replica::set_skipped(Clock dots) {

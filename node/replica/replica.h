@@ -192,9 +192,14 @@ class Replica {
   bool is_transactional(std::string_view key) const {
     return orders_commands_ && owner_ != nullptr && owner_->is_transactional(key);
   }
-  // True if the partition holds or held such keys. It is then repaired in one page or from a snapshot.
+  // True if the partition holds such keys, or did so recently. It is then repaired in one page or from a snapshot.
   bool has_transactional_keys() const { return state_.is_transactional; }
   void mark_transactional();
+  // Returns to repair page by page. Preconditions: the replica stores no transactional key and no
+  // staged page, and all writes of such keys are stable.
+  void unmark_transactional();
+  // Returns whether such a key was written, or mark_transactional() was called, since the last call.
+  bool take_transactional_use() { return std::exchange(has_transactional_use_, false); }
 
   // Starts to join a peer's snapshot, all of whose pages are staged on disk. The progress is
   // part of the replica record, so the installation resumes after a crash.
@@ -401,6 +406,7 @@ class Replica {
   std::uint32_t voted_format_ = 1;
   bool expects_format_vote_ = false;
   bool orders_commands_ = false;  // The voted format has transactional keys.
+  bool has_transactional_use_ = true;
   bool is_staging_nearby_ = false;
   Predecessors predecessors_;
   std::vector<Delta> clean_ups_;

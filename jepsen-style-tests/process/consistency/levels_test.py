@@ -67,7 +67,7 @@ gRPC      redis-single    delete    2       1   2      3      memory  disk    pr
 gRPC      redis-single    clear     2       1   2      3      memory  disk    primary
 gRPC      redis-single    get       2       1   2      3      -       -       -
 gRPC      redis-single    scan      2       1   2      3      -       -       -
-gRPC      redis-sharded   put       2       1   2      3      memory  disk    replica
+gRPC      redis-sharded   put       2       1   2      3      memory  disk    primary
 gRPC      redis-sharded   create    2       1   2      3      memory  disk    primary
 gRPC      redis-sharded   get       2       1   2      3      -       -       -
 gRPC      redis-strict    put       2       2   2      2      disk    disk    primary
@@ -361,7 +361,7 @@ async def ask(node, cell, phase):
     while True:
         began = time.monotonic()
         answer = await send(node, cell, cell.key(phase), timeout)
-        # A slow failure may be the machine's: sharded and strict databases give a command 2 s, and a node that stalled rejects requests.
+        # A slow failure may be the machine's: strict databases give a command 2 s, and a node that stalled rejects requests.
         may_repeat = must == "succeed" and began + 1 < time.monotonic() < end
         if answer.verdict == "succeeded" or not may_repeat:
             return answer

@@ -332,8 +332,11 @@ void Run::make_buckets() {
                                : mix.by_redis                 ? "redis"
                                                               : mix.policy;
     if (bucket == "default") continue;
-    const auto made =
-        client_->create_bucket({.name = bucket, .policy = policy}, std::chrono::seconds(20));
+    const auto made = client_->create_bucket({.name = bucket,
+                                              .policy = policy,
+                                              .spread = mix.layout == BucketLayout::kHashed,
+                                              .slots = mix.layout == BucketLayout::kSlots},
+                                             std::chrono::seconds(20));
     if (!made.ok()) throw std::runtime_error("no bucket " + bucket + ": " + made.failure().message);
   }
 }

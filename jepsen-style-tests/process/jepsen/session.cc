@@ -88,6 +88,7 @@ void fill_invariant_request(Operation& op, const workload::Request& request, std
   const auto id = static_cast<std::uint64_t>(std::exchange(op.amount, 0));
   op.key = absl::StrCat(
       "k", static_cast<std::uint64_t>(now_us) * in_use / kLifetimeUs + request.choice % in_use);
+  if (request.mix->layout != BucketLayout::kSingle) op.key = absl::StrCat("{", op.key, "}");
   if (op.kind == history::Kind::kQuery)
     op.value = kBankReads.at(request.choice / in_use % kBankReads.size())(op.key);
   else if (request.mix->policy == "bank")

@@ -140,6 +140,8 @@ std::vector<Pair> invariants() {
   add({"region-cut", "failover-pause"}, 6, 2);
   add({"region-cut", "region-kill"}, 3, 3);
   add({"region-narrow", "disk-full"}, 5, 2);
+  pairs.push_back({"bank-sharded", {"failover-kill", "pause"}, kRunSeconds});
+  pairs.push_back({"bank-sharded", {"members", "kill"}, kRunSeconds, 4});
   return pairs;
 }
 

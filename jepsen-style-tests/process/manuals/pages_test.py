@@ -35,6 +35,8 @@ PAGES = [
     "docs/redis/caching.md",
     "docs/redis/scripting.md",
     "docs/redis/large-data.md",
+    "docs/redis/sharding.md",
+    "docs/redis/cluster.md",
     "docs/concepts.md",
     "docs/watches.md",
     "docs/operations/sizing.md",

@@ -39,7 +39,7 @@ void shape_bank(Plan& plan) {
   BankPlan& bank = plan.bank.emplace();
   options.seed = plan.seed;
   options.partitions = 1;
-  options.redis_is_single_partition = true;
+  options.redis_layout = redis_layout_of(plan.seed);
   options.kept_changes = 0;
   options.heartbeat_interval_ms = 1'000;
   const std::uint64_t layout = plan.seed % 5;

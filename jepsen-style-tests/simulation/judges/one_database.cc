@@ -57,8 +57,10 @@ OneDatabase::OneDatabase(const Plan& plan, Cluster& cluster, Violate violate)
 // ---- What they ask for ------------------------------------------------------------------------------------------------
 
 void OneDatabase::next_stretch() {
-  Stretch stretch{
-      .keys = {absl::StrCat("k", stretches_.size()), rng_.next(), repertoire_of(plan_.seed)}};
+  std::string prefix = absl::StrCat("k", stretches_.size());
+  if (cluster_.redis_layout() != BucketLayout::kSingle) prefix = absl::StrCat("{", prefix, "}");
+  Stretch stretch{.keys = {prefix, rng_.next(), repertoire_of(plan_.seed)},
+                  .partition = cluster_.partition_of_redis(prefix)};
   stretch.length = 20 + rng_.below(150);
   if (cluster_.now() < partitioned_until_) stretch.judged_until = Instant{};
   stretches_.push_back(std::move(stretch));
@@ -90,13 +92,16 @@ std::uint64_t OneDatabase::connected(const Action& action, Rng& rng) {
 std::string OneDatabase::send(std::uint64_t number, std::size_t stretch,
                               std::vector<workload::Command> commands) {
   Connection& connection = connections_.at(number);
+  const bool is_sharded = cluster_.redis_layout() != BucketLayout::kSingle;
+  const workload::Command flush_partition{redis::kFlush,
+                                          is_sharded ? stretches_[stretch].keys.name : ""};
   std::vector<workload::Command> sent = commands;
   for (workload::Command& command : sent)
-    command =
-        command[0] == "FLUSHDB" ? workload::Command{redis::kFlush, ""} : workload::as_sent(command);
+    command = command[0] == "FLUSHDB" ? flush_partition : workload::as_sent(command);
   const std::uint64_t id = cluster_.command(
       connection.node, sent.size() == 1 ? sent[0] : redis::encode({{}, sent}), kCommandTimeoutMs,
-      connection.level, connection.seen, {.connection = number, .is_patient = true});
+      connection.level, connection.seen[stretches_[stretch].partition],
+      {.connection = number, .is_patient = true});
   ++connection.under_way;
   std::vector<Asked>& all = stretches_[stretch].asked;
   under_way_.emplace(id, Place{stretch, all.size()});
@@ -155,9 +160,10 @@ std::string OneDatabase::answered(const ClientCommandReply& reply) {
   if (failure == RedisFailure::kAnswer || failure == RedisFailure::kWrongType) {
     asked.is_known = true;
     asked.answer = as_one_server(reply.reply);
-    if (reply.wrote.counter > 0) primary_ = reply.at.value;
+    const Partition partition = stretches_[found.mapped().stretch].partition;
+    if (reply.wrote.counter > 0) primaries_[partition] = reply.at.value;
     if (reply.wrote.counter > 0 && reply.is_elsewhere)
-      connection.seen.add_run({reply.wrote.actor, 1, reply.wrote.counter});
+      connection.seen[partition].add_run({reply.wrote.actor, 1, reply.wrote.counter});
     return absl::StrCat("answer of n", reply.at.value + 1, " to ", check::in_words(asked));
   }
   const std::string words = absl::StrCat(check::in_words(asked), " (", reply.reply.text, ")");
@@ -183,12 +189,14 @@ void OneDatabase::await_answers() {
 // ---- What happens to the cluster --------------------------------------------------------------------------------------
 
 bool OneDatabase::has_only_copy(std::size_t node) const {
-  const Partition partition = cluster_.partition_of_redis("");
-  if (!cluster_.is_replica(node, partition)) return false;
-  Clock elsewhere;
-  for (const NodeIndex other : cluster_.ring().replicas(partition))
-    if (other.value != node) elsewhere.join(cluster_.replica(other.value, partition).clock);
-  return !elsewhere.covers(cluster_.replica(node, partition).clock);
+  return std::ranges::any_of(stretches_, [&](const Stretch& stretch) {
+    const Partition partition = stretch.partition;
+    if (!cluster_.is_replica(node, partition)) return false;
+    Clock elsewhere;
+    for (const NodeIndex other : cluster_.ring().replicas(partition))
+      if (other.value != node) elsewhere.join(cluster_.replica(other.value, partition).clock);
+    return !elsewhere.covers(cluster_.replica(node, partition).clock);
+  });
 }
 
 void OneDatabase::judge_no_further(std::size_t stretches) {
@@ -217,7 +225,12 @@ void OneDatabase::on_crash(std::size_t node) {
   on_stop_or_start();
   const bool has_parts =
       plan_.cluster.core.orders.leaves_at_once < redis::Orders::Limits{}.leaves_at_once;
-  if (has_only_copy(node) || (node == primary_ && has_parts && somebody_waits())) end_judgement();
+  // A partition without an answered write may have its primary anywhere.
+  const bool may_be_primary = std::ranges::any_of(stretches_, [&](const Stretch& stretch) {
+    const auto primary = primaries_.find(stretch.partition);
+    return primary == primaries_.end() || primary->second == node;
+  });
+  if (has_only_copy(node) || (may_be_primary && has_parts && somebody_waits())) end_judgement();
 }
 
 void OneDatabase::on_stop_or_start() {
@@ -248,15 +261,19 @@ std::optional<std::size_t> OneDatabase::take_left() {
 // By their starts. Those of a pipeline have the same, and are in its order.
 std::vector<Asked> OneDatabase::with_flushes(std::size_t stretch) const {
   const std::vector<Asked>& own = stretches_[stretch].asked;
+  std::vector<Place> flushes = flushes_;
+  std::erase_if(flushes, [&](const Place& place) {
+    return stretches_[place.stretch].partition != stretches_[stretch].partition;
+  });
   std::vector<Asked> all;
-  for (const Place& place : flushes_) {
+  for (const Place& place : flushes) {
     const Asked& asked = stretches_[place.stretch].asked[place.number];
     const bool is_over =
         asked.commands.empty() || (asked.is_known && asked.end_us < own.front().start_us);
     if (place.stretch < stretch && !is_over) all.push_back(asked);
   }
   all.insert(all.end(), own.begin(), own.end());
-  for (const Place& place : flushes_)
+  for (const Place& place : flushes)
     if (place.stretch > stretch) all.push_back(stretches_[place.stretch].asked[place.number]);
   std::stable_sort(all.begin(), all.end(),
                    [](const Asked& a, const Asked& b) { return a.start_us < b.start_us; });

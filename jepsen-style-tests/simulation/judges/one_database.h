@@ -57,6 +57,7 @@ class OneDatabase {
  private:
   struct Stretch {
     workload::SharedKeys keys;
+    Partition partition;     // In a sharded database, the keys of each stretch share a hash tag.
     std::size_t length = 0;  // in commands
     std::vector<check::Asked> asked{};
     Instant judged_until = kNever;
@@ -65,7 +66,7 @@ class OneDatabase {
     std::size_t node = 0;
     std::uint64_t incarnation = 0;
     Level level = Level::kOne;
-    Clock seen{};
+    std::map<Partition, Clock> seen{};
     std::size_t under_way = 0;
     bool is_closed = false;
   };
@@ -99,7 +100,7 @@ class OneDatabase {
   std::map<std::uint64_t, Place> under_way_;         // by request
   std::vector<Stretch> stretches_;
   std::uint64_t values_ = 0;
-  std::size_t primary_ = 0;
+  std::map<Partition, std::size_t> primaries_;  // The node that made the last write.
   Instant partitioned_until_;  // with the time that the sides need to agree on one primary
   Instant may_fail_until_;     // a command that is sent before
   std::optional<std::size_t> leaving_;

@@ -323,10 +323,14 @@ RedisReply RedisClients::read_everywhere(const Args& args) {
   std::optional<RedisReply> first;
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     if (!cluster_.is_member(node)) continue;
-    RedisReply reply = cluster_.command_now(node, args);
+    const auto read_replica = [&] {
+      const auto id = cluster_.command(node, args, 1000, Level::kOne, {}, {.may_be_stale = true});
+      return cluster_.answer_now(id).reply;
+    };
+    RedisReply reply = read_replica();
     for (std::int64_t ms = 0; reply.is_error() && ms < kAnswerWithinMs; ms += kAskAgainMs) {
       cluster_.run_for(kAskAgainMs);  // connections may not all be back
-      reply = cluster_.command_now(node, args);
+      reply = read_replica();
     }
     if (!first.has_value()) first = reply;
     if (reply != *first)

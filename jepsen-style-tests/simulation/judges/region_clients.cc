@@ -274,7 +274,7 @@ Request RegionClients::follow(std::size_t number, std::uint64_t count) {
 
 void RegionClients::block(std::size_t node) {
   storage::Bucket database{PolicyKind::kRedis, "redis0"};
-  database.is_single_partition = true;
+  database.layout = cluster_.redis_layout();
   const ClientControl::AwaitKey wait{database, "events", true};
   waits_[cluster_.control(node, "events", wait, kBlockMs)] = {node, now_us()};
 }

@@ -17,10 +17,10 @@ std::vector<Dot> dots_shown(const std::string& key, std::vector<Version> version
 }
 
 // A full snapshot stores Redis objects without log entries. Returns the dots that came this way.
-std::vector<Dot> dots_of_full_snapshot(const storage::ReplicaState& replica, std::string_view key,
+std::vector<Dot> dots_of_full_snapshot(const storage::ReplicaState& replica,
                                        std::string_view bytes) {
   std::vector<Dot> dots;
-  if (!replica.is_transactional || !is_redis_key(key)) return dots;
+  if (!replica.is_transactional) return dots;
   const bool is_installing = replica.installation.has_value() && replica.installation->is_full;
   const Object object = storage::decode_object(bytes).value();
   for (const Version& version : object.versions)
@@ -58,10 +58,10 @@ void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch,
   for (const auto& [key, change] : batch.changes()) {
     const auto& value = change.value;
     if (key.first == storage::Family::kObjects && value.has_value() &&
-        cluster_.redis_is_single_partition()) {
+        is_redis_key(std::string_view(key.second).substr(hidden.size()))) {
       const Partition partition = partition_at_start(key.second);
       const std::string name(std::string_view(key.second).substr(hidden.size()));
-      for (const Dot dot : dots_of_full_snapshot(cluster_.replica(node, partition), name, *value))
+      for (const Dot dot : dots_of_full_snapshot(cluster_.replica(node, partition), *value))
         if (!was_known(partition, dot)) dots[{partition, name}].add(dot);
     }
     if (key.first != storage::Family::kLog || !value.has_value()) continue;

@@ -326,8 +326,11 @@ TEST_F(WithScripts, AScriptUsesOnePartitionOfASpreadDatabase) {
   SocketClient client = connect();
   const std::string script = "EVAL for\ti=1,20\tdo\tredis.call('SET','k'..i,1)\tend 1 k";
   EXPECT_THAT(ask(client, script), StartsWith("-CROSSSLOT"));
-  EXPECT_THAT(ask(client, "EVAL redis.call('MSET','{k}a',1,'{k}b',2) 1 {k}"),
-              StartsWith("-ERR Unknown Redis command called from script"));
+  EXPECT_EQ(ask(client, "EVAL return(redis.call('MSET','{k}a',1,'{k}b',2)) 1 {k}"), "+OK|");
+  EXPECT_THAT(ask(client, "EVAL redis.call('DEL',unpack(ARGV)) 1 {k} {k}a" + keys(20)),
+              StartsWith("-CROSSSLOT"));
+  EXPECT_EQ(client.ask("GET {k}a"), "$1|1|") << "keys are checked before the first write";
+  EXPECT_THAT(ask(client, "EVAL redis.call('FLUSHDB') 1 {k}"), StartsWith("-CROSSSLOT"));
   EXPECT_THAT(ask(client, "SET {\1}k v"), StartsWith("-ERR a key of a sharded database"));
 }
 

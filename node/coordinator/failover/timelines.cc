@@ -85,6 +85,13 @@ void Timelines::prepare(const std::set<Partition>& partitions) {
   for (const Partition partition : partitions) find_or_add(partition);
 }
 
+void Timelines::prepare_sharded(Partition used) {
+  if (by_partition_.contains(used) || dormant_.contains(used) || find_or_add(used) == nullptr)
+    return;
+  for (const auto& [partition, replica] : replicas_)
+    if (partition.value < context_.peer_states.ring.partitions()) find_or_add(partition);
+}
+
 bool Timelines::may_serve(Partition partition) {
   ReplicaTimeline* const timeline = find_or_add(partition);
   return timeline == nullptr || timeline->may_serve();

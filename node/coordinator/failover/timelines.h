@@ -36,6 +36,9 @@ class Timelines {
   // that has lost its disk, so the replicas should meet before any of them fails. Call it after load()
   // and on_new_ring().
   void prepare(const std::set<Partition>& partitions);
+  // Call it for each command of a sharded database. If `used` has no record yet, prepares all of the
+  // shard's partitions over which such a database is spread.
+  void prepare_sharded(Partition used);
 
   // ---- Commands ----
 

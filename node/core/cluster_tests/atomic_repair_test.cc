@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "node/core/testing/cluster.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -32,7 +33,7 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
     if (regions[kWriter] != regions[kReader]) options.regions = std::move(regions);
     options.region_delay_us = 20'000;
     options.partitions = 1;
-    options.redis_is_single_partition = true;
+    options.redis_layout = BucketLayout::kSingle;
     options.voted_format = options.core.format = kLatestFormat;
     options.core.replication.page.bytes = 2048;
     if (GetParam()) options.core.max_log_entries = 50;
@@ -332,6 +333,33 @@ TEST_P(AtomicRepair, WaitsBeforeItFillsTheDiskAgain) {
 INSTANTIATE_TEST_SUITE_P(, AtomicRepair, testing::Bool(), [](const auto& each) {
   return each.param ? "FullTransfer" : "FromTheLog";
 });
+
+TEST(RepairMode, AFlushedPartitionReturnsToPlainRepairOnceAllReplicasHaveTheFlush) {
+  constexpr std::int64_t kLongMs = 610'000;
+  sim::ClusterOptions options;
+  options.partitions = 1;
+  options.voted_format = options.core.format = kLatestFormat;
+  options.core.orders.leaves_at_once = 1;
+  sim::Cluster cluster(options);
+  const auto is_atomic = [&](std::size_t node) {
+    return cluster.replica(node, Partition{0}).is_transactional;
+  };
+  cluster.run_for(4000);
+  for (int i = 0; i < 20; ++i) cluster.command_now(0, {"SET", absl::StrCat(i), "v"});
+  cluster.run_for(kLongMs);
+  EXPECT_TRUE(is_atomic(0)) << "it has keys";
+  cluster.isolate(2);
+  cluster.run_for(4000);
+  for (int i = 0; i < 20; ++i)
+    EXPECT_EQ(cluster.command_now(0, {"DEL", absl::StrCat(i)}).number, 1);
+  cluster.run_for(kLongMs);
+  EXPECT_TRUE(is_atomic(0)) << "a replica lacks the deletes";
+  for (int i = 0; i < 20; ++i) cluster.command_now(0, {"SET", absl::StrCat(i), "v"});
+  EXPECT_EQ(cluster.command_now(0, {redis::kFlush, ""}).text, "OK");
+  cluster.heal_all();
+  cluster.run_for(kLongMs + 60'000);
+  for (std::size_t node = 0; node < cluster.size(); ++node) EXPECT_FALSE(is_atomic(node)) << node;
+}
 
 }  // namespace
 }  // namespace kv

@@ -21,7 +21,7 @@ class CommandOrder : public testing::Test, public sim::Observer {
     sim::ClusterOptions options;
     options.partitions = 1;
     options.voted_format = options.core.format = kOrderFormat;
-    options.redis_is_single_partition = true;
+    options.redis_layout = BucketLayout::kSingle;
     options.core.scrub.bytes_per_s = 0;
     options.core.key_cache_bytes = 1 << 20;
     options.core.replication.page.bytes = 64 << 10;

@@ -17,9 +17,13 @@ class RedisCluster : public testing::Test {
 
   // What every node answers.
   std::string ask(const std::vector<std::string>& args) {
-    const std::string answer = say(cluster_.command_now(0, args));
+    const auto from_replica = [&](std::size_t node) {
+      const auto id = cluster_.command(node, args, 1000, Level::kOne, {}, {.may_be_stale = true});
+      return say(cluster_.answer_now(id).reply);
+    };
+    const std::string answer = from_replica(0);
     for (std::size_t node = 1; node < cluster_.size(); ++node)
-      EXPECT_EQ(say(cluster_.command_now(node, args)), answer) << args[0] << " at " << node;
+      EXPECT_EQ(from_replica(node), answer) << args[0] << " at " << node;
     return answer;
   }
   void settle() {

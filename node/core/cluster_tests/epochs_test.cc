@@ -23,7 +23,7 @@ sim::ClusterOptions with_replicas(std::uint32_t replicas, std::vector<std::strin
   options.region_delay_us = 50'000;
   options.partitions = 1;
   options.voted_format = options.core.format = kLatestFormat;
-  options.redis_is_single_partition = true;
+  options.redis_layout = BucketLayout::kSingle;
   options.core.votes = true;
   return options;
 }

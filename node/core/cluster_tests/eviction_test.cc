@@ -28,7 +28,7 @@ class SizeLimit : public testing::TestWithParam<bool> {
     options.shards = {1, 2, 1};
     options.partitions = 2;
     options.voted_format = 2;
-    options.redis_is_single_partition = GetParam();
+    options.redis_layout = GetParam() ? BucketLayout::kSingle : BucketLayout::kHashed;
     options.core.orders.leaves_at_once = 64;
     options.core.key_cache_bytes = 1 << 20;
     return options;

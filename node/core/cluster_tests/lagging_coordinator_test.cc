@@ -20,7 +20,7 @@ sim::ClusterOptions one_partition() {
   sim::ClusterOptions options;
   options.partitions = 1;
   options.voted_format = 2;
-  options.redis_is_single_partition = true;
+  options.redis_layout = BucketLayout::kSingle;
   return options;
 }
 

@@ -48,7 +48,7 @@ class OneOrder : public testing::Test, public sim::Observer {
 
   static sim::ClusterOptions options() {
     sim::ClusterOptions options;
-    options.redis_is_single_partition = true;
+    options.redis_layout = BucketLayout::kSingle;
     return options;
   }
 

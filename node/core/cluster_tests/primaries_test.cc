@@ -26,7 +26,7 @@ sim::ClusterOptions in_regions(std::vector<std::string> regions, std::uint32_t r
   options.n = replicas;
   options.partitions = 1;
   options.voted_format = 2;
-  options.redis_is_single_partition = true;
+  options.redis_layout = BucketLayout::kSingle;
   options.core.votes = true;
   options.core.orders.leaves_at_once = 64;
   return options;
@@ -192,7 +192,7 @@ class Pinned : public Primaries, public testing::WithParamInterface<bool> {
   Pinned() : Primaries(options()) {}
   static sim::ClusterOptions options() {
     sim::ClusterOptions options = in_regions({"eu", "eu", "us", "us", "ap"}, 5);
-    options.redis_is_single_partition = GetParam();
+    options.redis_layout = GetParam() ? BucketLayout::kSingle : BucketLayout::kHashed;
     return options;
   }
 

@@ -32,7 +32,7 @@ class Failover : public testing::TestWithParam<std::uint64_t> {
     options.seed = GetParam();
     options.partitions = 1;
     options.voted_format = options.core.format = kLatestFormat;
-    options.redis_is_single_partition = true;
+    options.redis_layout = BucketLayout::kSingle;
     options.core.scrub.bytes_per_s = 0;  // It would hide replicas that differ.
     options.core.key_cache_bytes = 1 << 20;
     return options;
@@ -147,6 +147,18 @@ TEST_P(Failover, AReturningPrimaryRollsBackAndJournalsItsTail) {
   EXPECT_TRUE(std::ranges::any_of(cluster.conflicts(old_), [](const NotedConflict& noted) {
     return noted.conflict.lost.value == "bob";
   }));
+}
+
+TEST_P(Failover, ShardedDatabasesRollBackToo) {
+  for (const BucketLayout each : {BucketLayout::kHashed, BucketLayout::kSlots}) {
+    sim::ClusterOptions options = three_nodes();
+    options.redis_layout = each;
+    start(options);
+    pay_twice();
+    revive(old_);
+    expect_everywhere(books(), kCyPaid);
+    EXPECT_GT(rolled_back(old_), 0U);
+  }
 }
 
 TEST_P(Failover, AFollowerMayHaveMissedTheFirstTimeline) {

@@ -30,7 +30,7 @@ class OneServer : public testing::Test, public sim::Observer {
   }
   static sim::ClusterOptions options() {
     sim::ClusterOptions options;
-    options.redis_is_single_partition = true;
+    options.redis_layout = BucketLayout::kSingle;
     options.partitions = 1;
     options.core.orders.leaves_at_once = 16;
     options.core.replication.page.dots = 20;

@@ -9,6 +9,7 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/request_id.h"
 #include "node/messages/message_codec.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/storage/collections.h"
 
 namespace kv::sim {
@@ -315,7 +316,7 @@ Partition Cluster::partition_of_redis(const std::string& key) const {
 
 std::string Cluster::stored_by_redis(const std::string& key) const {
   storage::Bucket database{PolicyKind::kRedis, "redis0"};
-  database.is_single_partition = options_.redis_is_single_partition;
+  database.layout = options_.redis_layout;
   return storage::leaves_under(database, key, {}).from;
 }
 
@@ -324,7 +325,7 @@ std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
                                const CommandOptions& options) {
   const std::uint64_t id = next_request_++;
   if (!nodes_[node].up) return id;
-  const Partition partition = partition_of_redis(args.at(1));
+  const Partition partition = partition_of_redis(redis::routing_key(args));
   const std::size_t shard = partition.value % nodes_[node].shards.size();
   ClientCommand command{id,
                         partition,
@@ -333,7 +334,7 @@ std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
                         after_ms(now_, timeout_ms),
                         level,
                         std::move(after),
-                        options_.redis_is_single_partition};
+                        options_.redis_layout};
   command.connection = options.connection;
   command.may_be_stale = options.may_be_stale;
   command.durability = options.durability;

@@ -60,8 +60,8 @@ struct ClusterOptions {
   std::int64_t heartbeat_interval_ms = 250;
   // Peers that share no partition but the catalog are asked at every so many of them.
   std::uint32_t distant_heartbeats = 1;
-  std::size_t kept_changes = 1000;         // for watchers, by each engine
-  bool redis_is_single_partition = false;  // the database redis0: storage::Bucket
+  std::size_t kept_changes = 1000;                    // for watchers, by each engine
+  BucketLayout redis_layout = BucketLayout::kHashed;  // of the database redis0
 };
 
 struct WriteOptions {
@@ -170,7 +170,8 @@ class Cluster {
                                 Clock after);
   ClientCommandReply answer_now(std::uint64_t id);
   Partition partition_of_redis(const std::string& key) const;
-  bool redis_is_single_partition() const { return options_.redis_is_single_partition; }
+  std::uint32_t first_format() const { return options_.voted_format; }
+  BucketLayout redis_layout() const { return options_.redis_layout; }
   std::string stored_by_redis(const std::string& key) const;  // what its storage keys begin with
 
   const WriteResult* write_result(std::uint64_t id) const;  // null until answered

@@ -331,7 +331,7 @@ void Cluster::set_low_disk(std::size_t node, const std::string& why, std::int64_
 
 void Cluster::set_size_limit(std::uint64_t max_bytes, redis::Eviction eviction) {
   storage::Bucket database{PolicyKind::kRedis, "redis0"};
-  database.is_single_partition = options_.redis_is_single_partition;
+  database.layout = options_.redis_layout;
   size_limits_ = {{database.name, {database, max_bytes, eviction}}};
   for (std::size_t node = 0; node < nodes_.size(); ++node)
     for (std::size_t shard = 0; shard < nodes_[node].shards.size(); ++shard)

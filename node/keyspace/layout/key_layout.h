@@ -71,6 +71,14 @@ bool is_string(std::string_view storage_key);
 // True if the storage key belongs to a database whose keys are spread over all partitions.
 bool is_in_sharded_database(std::string_view storage_key);
 
+// The internal buckets through which nodes share Lua scripts and SCAN cursors. They are caches, not
+// databases: any replica takes their writes, and those belong to no order of commands.
+constexpr char kScriptsBucket[] = "scripts of Redis clients";
+constexpr char kCursorsBucket[] = "cursors of Redis clients";  // It stores nothing.
+inline bool is_shared_cache(std::string_view bucket) {
+  return bucket == kScriptsBucket || bucket == kCursorsBucket;
+}
+
 // Parses a value of leaf `e`. Returns milliseconds since 1970, or 0 if it is cancelled or
 // malformed.
 std::int64_t expiry_ms(std::string_view value);

@@ -6,6 +6,7 @@
 #include "node/coordinator/failover/timelines.h"
 #include "node/coordinator/testing/node_alone.h"
 #include "node/keyspace/keyspace.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/runner/scratch_replica.h"
@@ -45,7 +46,7 @@ class CommandsTest : public testing::Test {
   }
   Partition partition_of(const std::string& key) const {
     storage::Bucket database{PolicyKind::kRedis, database_};
-    database.is_single_partition = is_single_partition_;
+    database.layout = layout_;
     const std::string all = storage::leaves_under(database, key, {}).from;
     return ring_.partition_of(storage::placement_of(all), 0);
   }
@@ -54,8 +55,8 @@ class CommandsTest : public testing::Test {
   std::string start(const std::vector<std::string>& args) {
     return after_agreeing(with_step([&](Step& step) {
       ClientCommand command{1, partition_of(args[1]), database_, args, after_ms(now_.mono, 5000)};
-      if (!is_single_partition_) command.deadline = after_ms(now_.mono, 100);
-      command.is_single_partition = is_single_partition_;
+      if (layout_ != BucketLayout::kSingle) command.deadline = after_ms(now_.mono, 100);
+      command.layout = layout_;
       commands_.start(step, std::move(command));
     }));
   }
@@ -124,15 +125,22 @@ class CommandsTest : public testing::Test {
     return args;
   }
 
+  // Makes this node the primary of all partitions, while the others are away for a moment.
+  void lead_all_partitions() {
+    peer_states_.up[0] = peer_states_.up[2] = false;
+    for (int i = 0; i < 200; ++i) EXPECT_EQ(start({"EXISTS", "k" + std::to_string(i)}), "0");
+    peer_states_.up[0] = peer_states_.up[2] = true;
+  }
+
   // From now on the commands are about a database in one partition, whose primary is that node.
   void use_whole_database_at(std::uint16_t node) {
-    is_single_partition_ = true;
+    layout_ = BucketLayout::kSingle;
     for (int i = 0; ring_.replicas(partition_of("k")).front() != NodeIndex{node}; ++i)
       database_ = "redis" + std::to_string(i);
   }
 
   std::string database_ = "redis0";
-  bool is_single_partition_ = false;
+  BucketLayout layout_ = BucketLayout::kHashed;
   const Ring ring_ = Ring::make({{"n1", ""}, {"n2", ""}, {"n3", ""}}, 8, 3).value();
   PeerStates peer_states_{ring_, NodeIndex{1}, 500};
   storage::MemoryEngine engine_;
@@ -211,11 +219,27 @@ TEST_F(CommandsTest, ThePrimaryBeginsNoScriptOfAPayerWhoOwesTime) {
   EXPECT_EQ(debts_.size(), 1) << "who has paid is forgotten";
 }
 
-TEST_F(CommandsTest, WhatDecidesNothingIsCarriedOutHere) {
+TEST_F(CommandsTest, EveryWriteOfAShardedDatabaseGoesToThePrimary) {
+  for (const BucketLayout each : {BucketLayout::kHashed, BucketLayout::kSlots}) {
+    layout_ = each;
+    EXPECT_EQ(start({"SET", key_decided_by(0), "v"}), "");
+    EXPECT_EQ(effects_.messages.at(0).to.front(), NodeIndex{0});
+    EXPECT_EQ(sent().layout, each);
+  }
+  EXPECT_TRUE(left_.pushes.empty());
+}
+
+TEST_F(CommandsTest, TheCacheOfScriptsNeedsNoPrimaryAndNoAtomicRepair) {
+  database_ = layout::kScriptsBucket;
+  for (auto& [partition, replica] : replicas_) replica.use_format(kLatestFormat, kLatestFormat);
   const std::string key = key_decided_by(0);
   EXPECT_EQ(start({"SET", key, "v"}), "OK");
   EXPECT_EQ(start({"GET", key}), "\"v\"");
   EXPECT_EQ(left_.pushes.size(), 1U);
+  const Replica& replica = replicas_.at(partition_of(key));
+  EXPECT_FALSE(replica.has_transactional_keys());
+  EXPECT_FALSE(replica.is_transactional(layout::flush_key({PolicyKind::kRedis, database_}, 0)));
+  EXPECT_TRUE(replica.is_transactional(layout::flush_key({PolicyKind::kRedis, "redis0"}, 0)));
 }
 
 TEST_F(CommandsTest, NothingIsLeftOfAKeyThatWasAwaitedInVain) {
@@ -233,6 +257,7 @@ TEST_F(CommandsTest, NothingIsLeftOfAKeyThatWasAwaitedInVain) {
 }
 
 TEST_F(CommandsTest, BlockedClientsTimeOutOneByOneAndAWriteWakesTheRest) {
+  lead_all_partitions();
   const auto block = [&](std::uint64_t id, std::int64_t us) {
     const ClientControl control{
         id, partition_of("k"), after_us(now_.mono, us),
@@ -326,7 +351,7 @@ TEST_F(CommandsTest, ACommandOfAScriptHasAsManyArgumentsAsItTakes) {
 }
 
 TEST_F(CommandsTest, AScriptReadsNoMoreAtOnceThanItHasMemoryFor) {
-  is_single_partition_ = true;
+  layout_ = BucketLayout::kSingle;
   peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   EXPECT_EQ(start({"SET", "a", std::string(4'000'000, 'x')}), "OK");
   std::vector<std::string> many{redis::kEval, "a", "MGET", "0"};
@@ -337,6 +362,7 @@ TEST_F(CommandsTest, AScriptReadsNoMoreAtOnceThanItHasMemoryFor) {
 }
 
 TEST_F(CommandsTest, ACommandWaitsForWhatItsClientHasSeen) {
+  lead_all_partitions();
   const std::string key = key_decided_by(1);
   const Partition partition = partition_of(key);
   const Dot seen{Actor{99}, 1};
@@ -357,6 +383,7 @@ TEST_F(CommandsTest, ACommandWaitsForWhatItsClientHasSeen) {
 }
 
 TEST_F(CommandsTest, WhatAClientHasSeenAndNobodyBringsIsAnError) {
+  lead_all_partitions();
   const std::string key = key_decided_by(1);
   ClientCommand get{1, partition_of(key), "redis0", {"GET", key}, after_ms(now_.mono, 100)};
   get.after = Clock{Dot{Actor{99}, 1}};
@@ -370,6 +397,7 @@ TEST_F(CommandsTest, WhatAClientHasSeenAndNobodyBringsIsAnError) {
 }
 
 TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
+  lead_all_partitions();
   const std::string key = key_decided_by(1);
   const Partition partition = partition_of(key);
   ClientCommand set{1, partition, "redis0", {"SET", key, "v"}, after_ms(now_.mono, 100)};
@@ -490,6 +518,7 @@ TEST_F(CommandsTest, KeysAreCountedListedAndFlushed) {
 }
 
 TEST_F(CommandsTest, AfterTheVoteAFlushIsOneWriteInThePartitionOfItsKeys) {
+  lead_all_partitions();
   for (auto& [partition, replica] : replicas_) replica.use_format(2, 2);
   const auto flush = [&](Partition partition, const std::string& grant) {
     ClientCommand command{1, partition, database_, {redis::kFlush, ""}, after_ms(now_.mono, 100)};
@@ -539,6 +568,7 @@ TEST_F(CommandsTest, AScriptFlushesByOneWrite) {
 }
 
 TEST_F(CommandsTest, EachPartitionOfAShardedDatabaseCountsItsOwnKeys) {
+  lead_all_partitions();
   std::map<Partition, int> expected;
   for (int i = 0; i < 30; ++i) {
     const std::string key = "k" + std::to_string(i);
@@ -566,6 +596,7 @@ TEST_F(CommandsTest, TheQueryBeforeACommandWithoutAKeyIsWellFormed) {
 }
 
 TEST_F(CommandsTest, AReplicaCountsOnceItHasAllThatACommandWroteWhereThatWasAskedFor) {
+  lead_all_partitions();
   const std::string key = key_decided_by(1);
   const Partition partition = partition_of(key);
   ClientCommand set{
@@ -608,6 +639,7 @@ TEST_F(CommandsTest, ARepeatedMessageIsCarriedOutOnce) {
 }
 
 TEST_F(CommandsTest, WhatTakesLongLetsOthersGoOnAndKeepsItsKeyInOrder) {
+  lead_all_partitions();
   EXPECT_EQ(start(many_members("large")), "");
   EXPECT_EQ(start({"SET", "other", "v"}), "OK");
   EXPECT_EQ(start({"SCARD", "large"}), "");
@@ -635,7 +667,7 @@ TEST_F(CommandsTest, ATransactionSeesNoPartsAndIsNotKeptWaitingByLaterOnes) {
 }
 
 TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
-  is_single_partition_ = true;
+  layout_ = BucketLayout::kSingle;
   peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   EXPECT_EQ(start({"MSET", "a", "1", "b", "2"}), "OK");
   EXPECT_EQ(start({"RENAME", "a", "c"}), "OK");
@@ -654,7 +686,7 @@ TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
 }
 
 TEST_F(CommandsTest, ATransactionGetsThroughKeysThatDoNotFitInMemoryTogether) {
-  is_single_partition_ = true;
+  layout_ = BucketLayout::kSingle;
   peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   for (const char* key : {"a", "b", "c"}) {
     redis::Args add{"SADD", key};
@@ -669,7 +701,7 @@ TEST_F(CommandsTest, ATransactionGetsThroughKeysThatDoNotFitInMemoryTogether) {
 }
 
 TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
-  is_single_partition_ = true;
+  layout_ = BucketLayout::kSingle;
   peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   for (const char* id : {"1", "2"}) start({"XADD", "s", id, "f", "v"});
   EXPECT_EQ(start({"XREAD", "STREAMS", "s", "1"}), "[[\"s\" [[\"2-0\" [\"f\" \"v\"]]]]]");
@@ -684,7 +716,7 @@ TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
 }
 
 TEST_F(CommandsTest, AScriptReadsStreamsButDoesNotWait) {
-  is_single_partition_ = true;
+  layout_ = BucketLayout::kSingle;
   peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   start({"XADD", "s", "1", "f", "v"});
   EXPECT_EQ(start({redis::kEval, "s", "XREAD", "0", "STREAMS", "s", "0"}),
@@ -706,11 +738,11 @@ TEST_F(CommandsTest, AWriteWaitsForItsPrimaryAndIsNotMadeElsewhereOnceItWasSent)
 }
 
 TEST_F(CommandsTest, NothingIsWrittenLateForAClientThatHasGone) {
-  is_single_partition_ = true;
+  layout_ = BucketLayout::kSingle;
   peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   const std::function<bool()> is_there = [] { return false; };
   ClientCommand set{1, partition_of("k"), database_, {"SET", "k", "v"}, after_ms(now_.mono, 5000)};
-  set.is_single_partition = true;
+  set.layout = BucketLayout::kSingle;
   set.is_wanted = &is_there;
   set.wanted_until = after_ms(now_.mono, 1);
   EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, set); }), "OK");
@@ -723,7 +755,7 @@ TEST_F(CommandsTest, NothingIsWrittenLateForAClientThatHasGone) {
 TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughThePrimaryHasGone) {
   use_whole_database_at(0);
   CommandRequest request{{7, 1000}, database_, {"XREAD", "STREAMS", "s", "0"}};
-  request.is_single_partition = true;
+  request.layout = BucketLayout::kSingle;
   const Partition partition = partition_of("s");
   with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, request); });
   EXPECT_EQ(sent().args, request.args);
@@ -734,7 +766,7 @@ TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughThePrimary
 }
 
 TEST_F(CommandsTest, NothingIsLostWhileALargeKeyGetsAnotherName) {
-  is_single_partition_ = true;
+  layout_ = BucketLayout::kSingle;
   peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   start(many_members("large"));
   turns(60);
@@ -749,6 +781,7 @@ TEST_F(CommandsTest, NothingIsLostWhileALargeKeyGetsAnotherName) {
 }
 
 TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
+  lead_all_partitions();
   EXPECT_EQ(start(many_members("large")), "");
   now_.mono = after_ms(now_.mono, 20'000);
   EXPECT_EQ(turns(30),
@@ -765,6 +798,7 @@ TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
 }
 
 TEST_F(CommandsTest, OnAFullDiskOnlyDeletesAreTaken) {
+  lead_all_partitions();
   start({"SET", "k", "v"});
   commands_.set_low_disk("disk full");
   EXPECT_EQ(start({"SET", "k", "w"}), "MISCONF the node could not write: disk full");

@@ -66,8 +66,7 @@ bool LocalExecution::run_turn(Step& step, CommandTask& task, bool at_once) {
             });
   if (runner_.take_rejected()) size_limiter_.note_rejected(command.database, partition);
   push_deltas(step, replicas_, task, runner_.take_deltas(), needs_no_acks);
-  if (task.level == Level::kOne && task.is_single_partition && task.wrote.counter > 0 &&
-      is_script_or_exec(task))
+  if (task.level == Level::kOne && task.wrote.counter > 0 && is_script_or_exec(task))
     step.outbox.unfenced.push_back(partition);
   publish(step, peer_states_, router_, partition, runner_.take_published());
   if (!reply.has_value()) {
@@ -137,7 +136,7 @@ void LocalExecution::try_in_empty(Step& step, const ClientCommand& command) {
     runner_.set_grant(command.grant);
     std::tie(tried.reply, tried.wrote) = debts_.timed(
         command.payer, step.now.mono, tried.busy_us,
-        [&] { return runner_.try_in_empty(step.now, command.database, command.args); });
+        [&] { return runner_.try_in_empty(step.now, database_of(command), command.args); });
     publish(step, peer_states_, router_, command.partition, runner_.take_published());
   }
   step.effects.replies.push_back(std::move(tried));

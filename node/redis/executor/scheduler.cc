@@ -27,11 +27,6 @@ constexpr std::int64_t kCheckMemoryUs = 1000;
 // For this long a script or transaction yields to other commands while its large keys are loaded.
 constexpr std::int64_t kPutOffMs = 1000;
 
-// Of a sharded database, only the record of its flushes is transactional.
-bool uses_transactional_keys(const ClientCommand& command) {
-  return command.is_single_partition || command.args.front() == redis::kFlush;
-}
-
 bool awaits_installation(const Replica& here, const ClientCommand& command) {
   return here.is_installing() && uses_transactional_keys(command);
 }
@@ -145,7 +140,7 @@ bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool
     }
     if (turn == PeerCommands::Turn::kLater || task.is_querying)
       return wait_on(step, deferred, Wait::kForPredecessor);
-    const bool has_yielded = task.needs_primary && task.is_single_partition &&
+    const bool has_yielded = task.needs_primary && uses_transactional_keys(task) &&
                              !key_locks_.is_writing_parts(task.partition) &&
                              election_.yield_to_stand_in(step, task.partition);
     if (has_yielded && is_new && !task.route.from.has_value())
@@ -175,7 +170,6 @@ bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool
 
 bool CommandScheduler::keep_or_redirect(Step& step, CommandTask& task, bool is_new) {
   const Partition partition = task.partition;
-  placement_.route_by_pin(task);
   if (task.needs_primary && placement_.is_pinned_elsewhere(task.database)) {
     reject(step, task, absl::StrCat(task.database, " is pinned to another region"));
     return false;
@@ -261,7 +255,10 @@ bool CommandScheduler::enter_epoch(Step& step, CommandTask& task) {
 
 // Unless a majority has disk space, a reply may rely on writes that only this replica has.
 void CommandScheduler::note_turn(const CommandTask& task) {
-  if (!uses_transactional_keys(task) || (!task.writes && !placement_.is_fenced(task))) return;
+  if (!uses_transactional_keys(task)) return;
+  // The partitions of unsharded databases are known in advance, and were prepared at the start.
+  if (!task.is_single_partition()) timelines_.prepare_sharded(task.partition);
+  if (!task.writes && !placement_.is_fenced(task)) return;
   // Many scripts and transactions only read. LocalExecution reports those that do write.
   if (task.level == Level::kOne && is_script_or_exec(task)) return;
   const bool is_confirmed_first = task.epoch != 0 && election_.majority_has_space(task.partition);
@@ -293,7 +290,7 @@ CommandScheduler::Wait CommandScheduler::why_wait(Step& step, Deferred& deferred
     return Wait::kForPrimary;
   if (!enter_epoch(step, deferred.task)) return Wait::kForEpoch;
   bool lacks = !here.clock().covers(command.after);
-  if (lacks && command.is_single_partition)
+  if (lacks && uses_transactional_keys(command))
     lacks =
         !timelines_.withheld_by_peers(command.partition).covers(command.after.minus(here.clock()));
   if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;

@@ -45,14 +45,8 @@ void SizeLimiter::set_limits(const redis::SizeLimits& limits) {
 
 // ---- Admitting commands -------------------------------------------------------------------------
 
-void SizeLimiter::route_by_limit(CommandTask& task) {
-  if (!sizes_.empty() && task.writes && sizes_.find(task.database) != nullptr)
-    task.needs_primary = true;
-}
-
 redis::Room SizeLimiter::room_for(const Step& step, const CommandTask& task) {
-  if (sizes_.empty() || !task.writes || !task.needs_primary || task.progress.has_begun() ||
-      runner_.is_low_on_disk())
+  if (sizes_.empty() || !task.writes || task.progress.has_begun() || runner_.is_low_on_disk())
     return redis::Room::kEnough;
   Database* const database = sizes_.find(task.database);
   if (database == nullptr || is_strict(*database) || !sizes_.is_in(*database, task.partition))
@@ -145,7 +139,7 @@ bool SizeLimiter::evict(Step& step, Partition partition, const storage::Bucket& 
                     .database = database.name,
                     .args = {redis::kEvict, key},
                     .deadline = kNever,
-                    .is_single_partition = database.is_single_partition});
+                    .layout = database.layout});
   runner_.set_grant("");
   const auto reply = runner_.run(step, partition, database, task.args, task.progress, true);
   push_deltas(step, replicas_, task, runner_.take_deltas(), true);

@@ -48,8 +48,6 @@ class SizeLimiter {
 
   // ---- Admitting commands ----
 
-  // Sets `needs_primary` for a write to a database with a limit: only the primary knows the size.
-  void route_by_limit(CommandTask& task);
   // Returns whether the database has room for the command now, will have soon, or will not.
   redis::Room room_for(const Step& step, const CommandTask& task);
   // Returns true if the command may add data, and must wait until eviction has made room.

@@ -86,7 +86,7 @@ StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& op
   const std::string& name = operation.args.at(1);
   storage::Bucket database{PolicyKind::kRedis,
                            std::string(storage::bucket_of(operation.write.key))};
-  database.is_single_partition = true;
+  database.layout = BucketLayout::kSingle;
   const Partition partition = peer_states_.ring.partition_of(
       storage::placement_of(storage::leaves_under(database, redis::stored_key(name), {}).from));
   Now now;

@@ -36,7 +36,7 @@ class StrictCommands final : public strict::Commands {
   absl::StatusOr<StrictOperation> operation_of(ClientCommand command) const override;
   bool writes(const redis::Args& args) const override { return is_write(args); }
   bool is_compound(const redis::Args& args) const override {
-    return redis::is_multi_key(args, false);
+    return redis::has_flag(args, redis::kCompound);
   }
   bool frees_space(const redis::Args& args) const override {
     return redis::has_flag(args, redis::kFreesSpace);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/redis/exec.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/scripts.h"
@@ -17,14 +18,18 @@ std::size_t bytes_of(const std::vector<std::string>& args) {
 
 storage::Bucket database_of(const ClientCommand& command) {
   storage::Bucket database{PolicyKind::kRedis, command.database};
-  database.is_single_partition = command.is_single_partition;
+  database.layout = command.layout;
   return database;
 }
 
 bool is_write(const std::vector<std::string>& args) { return redis::has_flag(args, redis::kWrite); }
 
+bool uses_transactional_keys(const ClientCommand& command) {
+  return !layout::is_shared_cache(command.database);
+}
+
 bool goes_to_primary(const ClientCommand& command) {
-  if (!command.is_single_partition) return redis::has_flag(command.args, redis::kOnPrimary);
+  if (!uses_transactional_keys(command)) return redis::has_flag(command.args, redis::kOnPrimary);
   return !command.may_be_stale || redis::has_flag(command.args, redis::kOnPrimary | redis::kWrite);
 }
 
@@ -36,9 +41,7 @@ bool may_use_undeclared_keys(const ClientCommand& command) {
   return redis::has_flag(command.args, redis::kUndeclaredKeys);
 }
 
-bool is_multi_key(const ClientCommand& command) {
-  return redis::is_multi_key(command.args, command.is_single_partition);
-}
+bool is_multi_key(const ClientCommand& command) { return redis::is_multi_key(command.args); }
 
 std::set<std::string> keys_held_by(const ClientCommand& command) {
   if (is_script_or_exec(command) || !is_multi_key(command)) return {command.args.at(1)};

@@ -32,6 +32,10 @@ storage::Bucket database_of(const ClientCommand& command);
 
 bool is_write(const std::vector<std::string>& args);
 
+// Returns true for the commands of all databases, and false for those of the internal caches of scripts
+// and cursors. Those caches must work without a majority, and during elections and repairs.
+bool uses_transactional_keys(const ClientCommand& command);
+
 // Returns true if the command must be executed by the primary, as long as there can be one.
 bool goes_to_primary(const ClientCommand& command);
 

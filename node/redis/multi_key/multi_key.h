@@ -1,8 +1,8 @@
 // The commands of Redis clients about several keys, and those that move something from one key to another. Each is made of commands about
 // one key (commands.h), whose answers tell it how to go on.
 //
-// In a single-partition database (storage::Bucket) one replica carries all of them out, and nothing comes in between. Else each is carried out at a replica of its key,
-// and others may see some of it done.
+// If all keys are in one partition, one replica executes all of those commands, and nothing comes in
+// between. Otherwise each goes to the partition of its key, and other clients may see a part of the result.
 #pragma once
 
 #include <functional>
@@ -38,8 +38,17 @@ void count_each(const Runner& runner, const Args& args, const Runner::Done& done
 // Whether it does wait: XREAD and XREADGROUP do so only with BLOCK.
 bool waits(const Args& args);
 
-// Of a replica: whether it carries out several commands in one step.
-bool is_multi_key(const Args& args, bool is_whole_database);
+// Returns true for what a replica executes as several commands: a multi-key command, a transaction, a
+// script or a flush.
+bool is_multi_key(const Args& args);
+
+// Returns the key whose partition executes the command. That is its first key, or its first argument
+// if it names no key. Precondition: it has an argument.
+std::string routing_key(const Args& args);
+
+// Returns the keys of a multi-key command, and for each pattern of SORT a key with the same hash tag.
+// Returns nothing if a pattern has no fixed hash tag, so that its keys may be anywhere.
+std::optional<std::vector<std::string>> keys_to_place(const Args& args);
 
 // Of COPY, after the names of the keys.
 struct CopyWords {
@@ -79,7 +88,7 @@ void take_any(const Runner& runner, const Waiting& waiting, const std::function<
               const Runner::Done& done);
 
 // Like take_any(), but sends the blocking command `args` itself, so that one replica looks at all keys
-// in one step. The database must be in a single partition.
+// in one step. The keys must be in one partition.
 void take_any_atomically(const Runner& runner, const Args& args, const Waiting& waiting,
                          const std::function<bool()>& is_wanted, const Runner::Done& done);
 

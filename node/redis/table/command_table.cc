@@ -145,7 +145,8 @@ bool fits(int arity, std::size_t args) {
 Flags flags_of(const Args& args) {
   const Command* command = find_command(args.front());
   if (command == nullptr) return 0;
-  if (command->has(kConditional) && has_any_word(args, 3, {"NX", "XX", "GET"}))
+  if (command->has(kConditional) &&
+      has_any_word(args, 3, {"NX", "XX", "GET", "IFEQ", "IFNE", "IFDEQ", "IFDNE"}))
     return command->flags | kReadModifyWrite;
   Flags flags = command->flags;
   if (command->has(kKeyPatterns) && has_any_word(args, 1, {"BY", "GET"})) flags |= kUndeclaredKeys;
@@ -176,8 +177,10 @@ std::vector<std::string> keys_in(const Args& args) {
       keys.push_back(args[++i]);
     }
   } else if (positions.movable == Movable::kAfterStreams) {
-    const auto streams = std::find_if(
-        args.begin(), args.end(), [](const std::string& word) { return is_word(word, "STREAMS"); });
+    auto streams = args.begin();
+    // A group or a consumer may be named "streams".
+    while (streams != args.end() && !is_word(*streams, "STREAMS"))
+      streams += is_word(*streams, "GROUP") && args.end() - streams > 2 ? 3 : 1;
     if (streams != args.end())
       keys.assign(streams + 1, streams + 1 + (args.end() - streams - 1) / 2);
   }

@@ -74,11 +74,11 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
     const storage::Bucket& database = blocked_.database;
     std::string kind =
         absl::StrCat(is_sorted_set_ ? "zset " : "list ", static_cast<int>(blocked_.calls.level()),
-                     " ", static_cast<int>(database.policy),
-                     database.is_single_partition ? "1 " : "n ", database.name, " ");
+                     " ", static_cast<int>(database.policy), " ", static_cast<int>(database.layout),
+                     " ", database.name, " ");
     // A move gets a queue of its own if its destination may be in another partition, which can fail
     // independently.
-    if (is_move_ && !database.is_single_partition)
+    if (is_move_ && blocked_.spans_partitions)
       absl::StrAppend(&kind, reinterpret_cast<std::uintptr_t>(this), " ");
     {
       const MutexLock lock(mutex_);

@@ -31,6 +31,7 @@ struct BlockedCommand {
   std::vector<std::string> keys;
   Instant until;  // When the command times out, or kNever.
   Attempt attempt;
+  bool spans_partitions = false;  // The command is executed key by key.
 
   // Returns true if the timeout has passed or the client has disconnected.
   bool is_over() const { return monotonic_now() >= until || !is_connected(); }

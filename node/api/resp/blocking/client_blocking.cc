@@ -43,8 +43,9 @@ void ClientBlocking::run(const redis::Args& args, const RedisCalls::Done& done) 
                                              const RedisCalls::Done& tried) {
     pop(args, waiting, key, tried);
   };
-  wait_to_pop(blocked_on(waiting.keys, until, attempt), args[0].starts_with("BZ"),
-              !waiting.move.empty(), answer);
+  BlockedCommand blocked = blocked_on(waiting.keys, until, attempt);
+  blocked.spans_partitions = !can_run_whole(calls_, blocked.database, args);
+  wait_to_pop(std::move(blocked), args[0].starts_with("BZ"), !waiting.move.empty(), answer);
 }
 
 void ClientBlocking::read_streams(const redis::Args& args, const RedisCalls::Done& done) {
@@ -59,7 +60,8 @@ void ClientBlocking::pop(const redis::Args& args, const redis::Waiting& waiting,
                          std::optional<std::size_t> key, const RedisCalls::Done& done) const {
   if (!waiting.move.empty()) return run_multi_key_command(calls_, database_, waiting.move, done);
   const redis::Runner runner = calls_.runner(database_.bucket());
-  if (!key.has_value() && waiting.takes.size() > 1 && database_.is_single_partition())
+  if (!key.has_value() && waiting.takes.size() > 1 &&
+      can_run_whole(calls_, database_.bucket(), args))
     return redis::take_any_atomically(runner, args, waiting, is_connected_, done);
   if (!key.has_value()) return redis::take_any(runner, waiting, is_connected_, done);
   const redis::Waiting one{.keys = {}, .takes = {waiting.takes[*key]}, .show = waiting.show};

@@ -7,8 +7,13 @@
 
 namespace kv {
 
-// Runs a multi-key command without blocking. In a single-partition database one replica executes it
-// atomically, unless the command must be split. Otherwise each part goes to a replica of its key.
+// Returns true if one replica can execute the multi-key command atomically, because all of its keys are
+// in one partition.
+bool can_run_whole(const RedisCalls& calls, const storage::Bucket& database,
+                   const redis::Args& args);
+
+// Runs a multi-key command without blocking. If it can_run_whole(), one replica executes it, unless the
+// command must be split. Otherwise each part goes to the partition of its key.
 // `selected` must have been opened, and `calls` must live until `done` is called.
 void run_multi_key_command(const RedisCalls& calls, const SelectedDatabase& selected,
                            const redis::Args& args, const RedisCalls::Done& done);

@@ -48,6 +48,7 @@ class ClientTransaction {
 
   void watch(WatchedKey watched);
   void unwatch_all();
+  bool is_watching() const { return !contents_.watched.empty(); }
 
   // Both close the transaction, unwatch all keys and release the charged memory.
   Contents take();

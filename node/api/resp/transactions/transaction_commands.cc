@@ -2,12 +2,14 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/cluster/slot_checks.h"
 #include "node/api/resp/commands/handlers.h"
 #include "node/api/resp/database/multi_key_commands.h"
 #include "node/api/resp/scripting/function_store.h"
@@ -33,8 +35,7 @@ using Kind = RedisReply::Kind;
 
 // Returns true if a key was watched in a database that has since been created as another kind.
 bool is_replaced(const storage::Bucket& watched, const storage::Bucket& now) {
-  return watched.name == now.name &&
-         (watched.policy != now.policy || watched.is_single_partition != now.is_single_partition);
+  return watched.name == now.name && (watched.policy != now.policy || watched.layout != now.layout);
 }
 
 // Returns true if the transaction calls a function, and changes no library before any such call.
@@ -100,14 +101,14 @@ Task<RedisReply> open_database(RedisClient& client, int number, storage::Bucket&
 
 // Returns true if the replica has executed nothing, and the commands are to run one by one instead.
 // That is so for a primary of an older version, and for a transaction that is too large. Where
-// commands are guaranteed to be whole, a transaction that writes is rejected instead.
+// commands are guaranteed to be whole, a transaction that writes is rejected instead, and with slots any.
 bool falls_back(RedisClient& client, const storage::Bucket& database, const redis::Exec& exec,
                 const RedisReply& error) {
   if (client.access().nodes.ring.format() < kOrderFormat)
     return must_be_split(error) || (exec.is_extended && error.text == redis::syntax_error().text);
   const auto writes = [](const Args& command) { return redis::has_flag(command, redis::kWrite); };
-  return must_be_split(error) &&
-         !(database.is_single_partition && std::ranges::any_of(exec.commands, writes));
+  return must_be_split(error) && database.layout != BucketLayout::kSlots &&
+         (database.policy == PolicyKind::kStrict || std::ranges::none_of(exec.commands, writes));
 }
 
 // Runs the commands without isolation.
@@ -131,11 +132,32 @@ Task<RedisReply> run_one_by_one(RedisClient& client, std::vector<Args>& queued,
   co_return RedisReply::list(Kind::kArray, std::move(replies));
 }
 
+// Runs a transaction that no single replica can execute. A database with slots rejects it instead.
+Task<RedisReply> run_across_partitions(RedisClient& client, std::vector<Args>& queued,
+                                       const std::vector<WatchedKey>& watched) {
+  const std::set<int> numbers = databases_of(queued, client.database().number());
+  for (const int number : numbers) {
+    storage::Bucket database = client.database().bucket();
+    if (number != client.database().number()) {
+      const RedisReply error = co_await open_database(client, number, database);
+      if (error.is_error()) continue;  // The commands of that database report it.
+    }
+    if (database.layout == BucketLayout::kSlots)
+      co_return RedisReply::error(
+          "CROSSSLOT in a database with slots, a transaction must stay within one hash slot: give "
+          "its keys, also the watched ones, the same hash tag, and send commands about all keys, "
+          "other databases or function libraries outside it; nothing was changed");
+  }
+  co_return co_await run_one_by_one(client, queued, watched);
+}
+
 // Runs the transaction atomically at one replica if possible, and otherwise command by command.
 Task<RedisReply> run_transaction(RedisClient& client, std::vector<Args> queued,
                                  std::vector<WatchedKey> watched) {
   storage::Bucket database = client.database().bucket();
-  const std::optional<int> number = only_database_of(queued, client.database().number());
+  const std::set<int> numbers = databases_of(queued, client.database().number());
+  std::optional<int> number;
+  if (numbers.size() == 1) number = *numbers.begin();
   if (number.has_value() && *number != client.database().number()) {
     const RedisReply error = co_await open_database(client, *number, database);
     if (error.is_error()) co_return error;
@@ -145,6 +167,10 @@ Task<RedisReply> run_transaction(RedisClient& client, std::vector<Args> queued,
     if (is_replaced(each.database, database)) co_return redis::no_array();
     spans_databases |= each.database != database;
   }
+  if (number.has_value())
+    if (RedisReply error = check_transaction_slot(client, database, queued, watched);
+        error.is_error())
+      co_return error;
   FunctionStore::Read functions;
   if (calls_only_stored_functions(queued))
     functions = co_await client.access().functions.read(as_function_client(client));
@@ -153,7 +179,8 @@ Task<RedisReply> run_transaction(RedisClient& client, std::vector<Args> queued,
   TransactionPlan plan(client, database, functions.snapshot.get());
   if (!number.has_value() || (spans_databases && uses_strict_keys(client, queued, watched)) ||
       !plan.build(queued, watched))
-    co_return co_await run_one_by_one(client, queued, watched);
+    co_return co_await run_across_partitions(client, queued, watched);
+  if (plan.exec().commands.empty()) co_return co_await run_one_by_one(client, queued, watched);
   if (plan.has_scans()) {
     const RedisReply error = co_await plan.resolve_cursors();
     if (error.is_error()) co_return error;
@@ -166,7 +193,7 @@ Task<RedisReply> run_transaction(RedisClient& client, std::vector<Args> queued,
     if (digest.text != each.digest) co_return redis::no_array();
   }
 
-  Args command = redis::encode(plan.exec());
+  Args command = plan.encode();
   RedisReply all = co_await client.calls().reply_to(database, std::move(command));
   if (all.is_null()) co_return redis::no_array();
   if (all.is_error()) {

@@ -11,7 +11,9 @@
 #include "node/redis/database/all_keys.h"
 #include "node/redis/generic/key_info.h"
 #include "node/redis/multi_key/multi_key.h"
+#include "node/redis/scripts.h"
 #include "node/runtime/tls/sha1.h"
+#include "proto/shared/hash_slot.h"
 
 namespace kv {
 namespace {
@@ -27,32 +29,51 @@ bool is_other_database(std::optional<std::int64_t> number, const storage::Bucket
 
 }  // namespace
 
-std::optional<int> only_database_of(const std::vector<redis::Args>& queued, int selected) {
-  std::optional<int> only;
+std::set<int> databases_of(const std::vector<redis::Args>& queued, int selected) {
+  std::set<int> numbers;
   for (const redis::Args& args : queued) {
     selected = database_after(args, selected);
-    if (only == selected || !uses_data(command_row(args[0]))) continue;
-    if (only.has_value()) return std::nullopt;
-    only = selected;
+    if (!numbers.contains(selected) && uses_data(command_row(args[0]))) numbers.insert(selected);
   }
-  return only;
+  return numbers;
 }
 
 bool TransactionPlan::build(const std::vector<Args>& queued,
                             const std::vector<WatchedKey>& watched) {
   for (const Args& args : queued)
     if (!add(args)) return false;
-  if (exec_.commands.empty()) return false;
+  if (exec_.commands.empty()) return true;
   for (const WatchedKey& each : watched)
     if (each.database == database_) exec_.watched.emplace_back(each.key, each.digest);
-  if (database_.is_single_partition && database_.policy != PolicyKind::kStrict) return true;
+  if (database_.is_single_partition() && database_.policy != PolicyKind::kStrict) return true;
+  return std::ranges::all_of(exec_.commands,
+                             [&](const Args& each) { return place_keys_of(each); }) &&
+         std::ranges::all_of(exec_.watched, [&](const auto& each) { return place(each.first); });
+}
 
-  const Partition partition = client_.calls().partition_of(database_, exec_.commands.front()[1]);
-  const auto is_there = [&](const std::string& key) {
-    return client_.calls().partition_of(database_, key) == partition;
-  };
-  return std::ranges::all_of(exec_.commands, [&](const Args& each) { return is_there(each[1]); }) &&
-         std::ranges::all_of(exec_.watched, [&](const auto& each) { return is_there(each.first); });
+redis::Args TransactionPlan::encode() const {
+  Args command = redis::encode(exec_);
+  if (first_key_.has_value()) command[1] = *first_key_;
+  return command;
+}
+
+bool TransactionPlan::place_keys_of(const Args& command) {
+  if (redis::is_about_all(command)) return false;
+  if (redis::is_key_info(command)) return place(command[2]);
+  // A script without keys runs wherever the other commands do.
+  if (command[0] == redis::kEval && command[3] == "0" && database_.policy != PolicyKind::kStrict)
+    return true;
+  if (redis::find_multi_key(command) == nullptr) return place(command[1]);
+  const auto keys = redis::keys_to_place(command);
+  return keys.has_value() &&
+         std::ranges::all_of(*keys, [&](const std::string& key) { return place(key); });
+}
+
+bool TransactionPlan::place(const std::string& key) {
+  if (!first_key_.has_value()) first_key_ = key;
+  if (database_.layout == BucketLayout::kSlots) return hash_slot(key) == hash_slot(*first_key_);
+  const RedisCalls& calls = client_.calls();
+  return calls.partition_of(database_, key) == calls.partition_of(database_, *first_key_);
 }
 
 bool TransactionPlan::add(const Args& args) {
@@ -66,7 +87,7 @@ bool TransactionPlan::add(const Args& args) {
       (handler == &handle_select || row.has(redis::kUsesDatabase)))
     return false;
   if (!uses_data(row)) return add_local();
-  if (!database_.is_single_partition || handler == &handle_flushall) return false;
+  if (!client_.calls().has_one_order(database_) || handler == &handle_flushall) return false;
   // Unless it names another database, MOVE only returns an error.
   if (handler == &handle_move)
     return !is_other_database(redis::to_number(args[2]), database_) && add_local();

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,22 +21,21 @@
 
 namespace kv {
 
-// Returns the number of the one database whose data the commands use, if `selected` is selected at
-// the start. Returns nothing if they use several databases or none.
-std::optional<int> only_database_of(const std::vector<redis::Args>& queued, int selected);
+// Returns the numbers of the databases whose data the commands use, if `selected` is selected at the start.
+std::set<int> databases_of(const std::vector<redis::Args>& queued, int selected);
 
 class TransactionPlan {
  public:
   using Args = redis::Args;
 
-  // `database` is the only_database_of() the transaction. `functions` is null if the libraries are
+  // `database` is the only one that the transaction uses. `functions` is null if the libraries are
   // unknown. All arguments must outlive the plan.
   TransactionPlan(RedisClient& client, const storage::Bucket& database,
                   const FunctionStore::Snapshot* functions)
       : client_(client), database_(database), functions_(functions) {}
 
   // Plans the commands, and the check of those keys that are watched in the database. Returns false
-  // if no single replica can execute them.
+  // if no single replica can execute them. The replica's part may turn out to be empty.
   bool build(const std::vector<Args>& queued, const std::vector<WatchedKey>& watched);
 
   // Looks up the cursors of the transaction's SCANs, which must precede exec() if it has any. The
@@ -45,6 +45,8 @@ class TransactionPlan {
 
   // Returns the replica's part.
   const redis::Exec& exec() const { return exec_; }
+  // Returns that part as one internal command. Precondition: it is not empty.
+  Args encode() const;
 
   // A command that the replica does not execute.
   struct Local {
@@ -65,11 +67,16 @@ class TransactionPlan {
   bool add_extended(const Args& args);
   bool add_remote(Args command);
   bool add_local(RedisReply error = {});
+  // These note the keys that the transaction uses. They return false for a key that is in another
+  // partition than the first one, or in another hash slot if the database has slots.
+  bool place_keys_of(const Args& command);
+  bool place(const std::string& key);
 
   RedisClient& client_;
   const storage::Bucket& database_;
   const FunctionStore::Snapshot* const functions_;
   redis::Exec exec_;
+  std::optional<std::string> first_key_;  // Not set in an unsharded database.
   std::vector<Local> local_;
   std::map<std::size_t, Cursors::Scan> scans_;  // By their positions in `exec_.commands`.
   std::map<std::string, std::string> loaded_;   // The sources of queued SCRIPT LOADs, by SHA-1.

@@ -18,7 +18,7 @@ constexpr std::uint64_t kFirstFarQuery = std::uint64_t{1} << 63;
 // Offered clocks have all that this region's epochs have confirmed. Other writes need whole clocks.
 ClientGet query_before(const ClientCommand& command, const Ring& ring) {
   const bool is_offered =
-      command.is_single_partition && (command.level == Level::kLocal || !ring.has_regions());
+      uses_transactional_keys(command) && (command.level == Level::kLocal || !ring.has_regions());
   return {command.id,    command.partition, clock_query_key(is_offered),
           command.level, command.deadline,  command.after};
 }
@@ -29,7 +29,6 @@ std::optional<ClientGet> CommandDispatcher::submit_from_client(Step& step, Comma
   task.number = ++last_number_;
   task.came_at = step.now.mono;
   std::optional<ClientGet> query;
-  placement_.route_by_pin(task);
   // LOCAL counts the region that executes the command, so the query is made there.
   task.is_querying =
       task.level != Level::kOne && !(task.level == Level::kLocal && task.needs_primary &&
@@ -89,7 +88,6 @@ void CommandDispatcher::advance_lanes(Step& step) {
 
 bool CommandDispatcher::dispatch(Step& step, CommandTask& task, const Way& way) {
   if (task.is_answered) return true;
-  placement_.route_by_pin(task);
   if (task.route.why.empty() || step.now.mono < task.deadline) {
     if (task.needs_primary) return dispatch_to_primary(step, task, way);
     if (const auto node = router_.choose(task.route, placement_.candidates(step, task));

@@ -42,8 +42,7 @@ void CommandForwarder::forward(Step& step, CommandTask task, NodeIndex target,
   if (task.needs_pieces && task.route.from.has_value())
     return replies_.answer(step, task, unavailable("another node is about to take such commands"));
   const auto fits = [](const std::string& arg) { return arg.size() <= kMaxSentBytes; };
-  if (task.needs_pieces &&
-      !(command.is_single_partition && std::ranges::all_of(command.args, fits)))
+  if (task.needs_pieces && !std::ranges::all_of(command.args, fits))
     return replies_.answer(step, task, too_large(command));
   if (task.last_piece == 0) task.sent_args = 0;
   KV_MARK(kCommandForwarded);
@@ -59,9 +58,8 @@ void CommandForwarder::forward(Step& step, CommandTask task, NodeIndex target,
 }
 
 CommandRequest CommandForwarder::message(CommandTask& task, const RequestHeader& header) {
-  CommandRequest request{header,     task.database,  {},
-                         task.level, task.after,     task.is_single_partition,
-                         task.grant, task.is_patient};
+  CommandRequest request{header,     task.database, {},         task.level,
+                         task.after, task.layout,   task.grant, task.is_patient};
   if (task.needs_pieces)
     fill_next_piece(task, request);
   else
@@ -72,12 +70,15 @@ CommandRequest CommandForwarder::message(CommandTask& task, const RequestHeader&
   request.follows = task.sent_after;
   request.payer = task.payer;
   // The target must have this replica's own writes, because the client may have seen them. The
-  // primary of a single-partition database has already waited for them in its election, unless it
-  // does not reach this node.
+  // primary has already waited for them in its election, unless it does not reach this node. Older
+  // releases execute most commands of a sharded database without an election.
+  const bool skips_election =
+      task.may_be_stale || !uses_transactional_keys(task) ||
+      (!task.is_single_partition() && peer_states_.ring.format() < kOrderFormat);
   const bool is_indirect =
       peer_states_.is_near(*task.route.at) && !election_.known(task.partition).has_value();
   if (const auto here = replicas_.find(task.partition);
-      here != replicas_.end() && (!task.is_single_partition || task.may_be_stale || is_indirect))
+      here != replicas_.end() && (skips_election || is_indirect))
     request.after.join(own_writes(here->second));
   task.last_piece = 0;  // on_result() sets it again if this piece is accepted.
   if (!task.route.from.has_value())

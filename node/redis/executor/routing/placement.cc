@@ -50,7 +50,7 @@ std::string CommandPlacement::why_not_here(const Step& step, Partition partition
 Candidates CommandPlacement::candidates(const Step& step, const CommandTask& task) const {
   if (may_run_here(step, task)) {
     const auto stand_in =
-        task.is_single_partition ? election_.stand_in(step.now, task.partition) : std::nullopt;
+        uses_transactional_keys(task) ? election_.stand_in(step.now, task.partition) : std::nullopt;
     if (stand_in.has_value()) return {*stand_in, peer_states_.self};
     return {peer_states_.self};
   }
@@ -202,13 +202,6 @@ const Pin* CommandPlacement::pin_of(std::string_view database) const {
 bool CommandPlacement::is_pinned_elsewhere(std::string_view database) const {
   const Pin* const pin = pin_of(database);
   return pin != nullptr && pin->region != peer_states_.ring.region_of(peer_states_.self);
-}
-
-// Without this, any replica of a sharded database would take a blind write or a read.
-void CommandPlacement::route_by_pin(CommandTask& task) const {
-  if (!task.needs_primary && (task.writes || !task.may_be_stale) &&
-      pin_of(task.database) != nullptr)
-    task.needs_primary = true;
 }
 
 RedisReply CommandPlacement::pin_unreachable(const CommandTask& task) const {

@@ -1,7 +1,7 @@
 // CommandPlacement decides which node may execute a Redis command.
 //
-// A read-modify-write command, and every write of a single-partition database, runs at the primary
-// (node/coordinator/election.h). Other commands run at this node's replica, or at the nearest one.
+// Commands run at the primary of their partition (node/coordinator/election.h). Reads that may be stale
+// run at this node's replica, or at the nearest one.
 //
 // Each region has its own primary. A command runs in its client's region, unless that region has no
 // usable replica or the database is pinned to another region. A pin is part of the topology, and a
@@ -56,7 +56,7 @@ class CommandPlacement {
   std::optional<NodeIndex> primary_for(Step& step, const CommandTask& task);
   // Returns true if the command must run in an epoch (node/coordinator/epochs.h).
   bool is_fenced(const CommandTask& task) const {
-    return task.level != Level::kOne && task.needs_primary && task.is_single_partition &&
+    return task.level != Level::kOne && task.needs_primary &&
            peer_states_.ring.format() >= kOrderFormat;
   }
   // Returns the error for such a command if this node reaches no majority in its region.
@@ -78,8 +78,6 @@ class CommandPlacement {
   // Returns the database's pin, or null if the database has a primary in each region.
   const Pin* pin_of(std::string_view database) const;
   bool is_pinned_elsewhere(std::string_view database) const;
-  // Sets `needs_primary` if the command's database is pinned, except for reads that may be stale.
-  void route_by_pin(CommandTask& task) const;
   // Returns the error for a command whose database is pinned to a region that cannot be reached.
   RedisReply pin_unreachable(const CommandTask& task) const;
   // Frees the state of the pins that the topology no longer has.

@@ -38,8 +38,8 @@ bool lacks_only_own(const Clock& here, const Clock& primary, Actor actor) {
 bool ReplicaReads::may_join_group(const Step& step, const CommandTask& task,
                                   NodeIndex primary) const {
   const Partition partition = task.partition;
-  if (task.writes || task.skips_replica_reads || !task.is_single_partition ||
-      redis::has_flag(task.args, redis::kOnPrimary) || placement_.pin_of(task.database) != nullptr)
+  if (task.writes || task.skips_replica_reads || redis::has_flag(task.args, redis::kOnPrimary) ||
+      placement_.pin_of(task.database) != nullptr)
     return false;
   // Only the primary knows which of its writes are confirmed.
   if (placement_.is_fenced(task) || placement_.is_installing(partition)) return false;
@@ -71,7 +71,7 @@ void ReplicaReads::ask_for_clocks(Step& step) {
     group.until = std::max(group.until, after_ms(step.now.mono, 1));
     const std::uint64_t request = router_.next_number();
     CommandRequest question{{request, kClockWithinMs}, "", {kReadClock, ""}};
-    question.is_single_partition = true;
+    question.layout = BucketLayout::kSingle;
     question.needs_primary = true;
     question.is_passed_on = true;  // Only the primary itself may answer.
     step.effects.send(*primary, partition, std::move(question));

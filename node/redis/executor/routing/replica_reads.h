@@ -1,4 +1,4 @@
-// ReplicaReads serves reads of a single-partition database at a replica that is not its primary,
+// ReplicaReads serves reads at a replica that is not the primary of its partition,
 // much like Raft's ReadIndex. Each read sees every write that was acknowledged before it.
 //
 // The reads of one turn form a group, for which the primary is asked once for its replica clock.

@@ -12,7 +12,6 @@
 #include "node/redis/executor/runner/may_call.h"
 #include "node/redis/executor/traits.h"
 #include "node/redis/generic/key_info.h"
-#include "node/redis/key/names.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/table/commands.h"
 #include "node/redis/table/grant.h"
@@ -64,8 +63,7 @@ bool AtomicCommand::reads_very_much(const Args& args) {
 RedisReply AtomicCommand::call(const Args& command) {
   if (command.front() == redis::kEval) return evaluate(command);
   const redis::Command* several = redis::find_multi_key(command);
-  if (several != nullptr && at_.database.is_single_partition)
-    return run_multi_key(*several, command);
+  if (several != nullptr) return run_multi_key(*several, command);
   return run_single_key(command);
 }
 
@@ -78,6 +76,7 @@ RedisReply AtomicCommand::run_multi_key(const redis::Command& command, const Arg
   if (!keys_.grant().empty())
     if (RedisReply error = redis::check_grant_of_named(keys_.grant(), args); error.is_error())
       return error;
+  if (RedisReply error = keys_.check_named_keys(at_, args); error.is_error()) return error;
   const Args* const around = keys_.set_client_command(&args);
   RedisReply reply;
   command.run_multi_key(single_key_runner(most_bytes), args,
@@ -140,9 +139,8 @@ RedisReply AtomicCommand::call_from_script(Args command) {
     has_rejected_ = true;
     return RedisReply::error(redis::kOutOfMemory);
   }
-  if (database.is_single_partition && redis::is_about_all(command))
-    return run_about_all(command, redis::kMostKeysInOneStep);
-  const bool is_several = database.is_single_partition && known->is_multi_key(command.size());
+  if (redis::is_about_all(command)) return run_about_all(command, redis::kMostKeysInOneStep);
+  const bool is_several = known->is_multi_key(command.size());
   const bool is_here = !known->has(redis::kUsesDatabase);  // answered above if its arguments fit
   if (!is_several && known->run == nullptr && !is_here) return RedisReply::error(kUnknownInScript);
   if (is_here ||
@@ -150,14 +148,6 @@ RedisReply AtomicCommand::call_from_script(Args command) {
     return RedisReply::error("ERR Wrong number of args calling Redis command from script");
   constexpr std::size_t kMostBytes = 64 * 1024 * 1024;  // a script has no more memory
   if (is_several) return run_multi_key(*known, command, kMostBytes);
-  if (database.is_single_partition) return run_single_key(command);
-  const std::string key = redis::stored_key(command.at(1));
-  const std::string all = storage::leaves_under(database, key, {}).from;
-  if (keys_.partition_of(all) != at_.partition)
-    return RedisReply::error(absl::StrCat(
-        "CROSSSLOT the script uses '", command[1],
-        "', which may be on other nodes than its first key: name its keys with the same text in "
-        "braces, such as {user:1}:count"));
   return run_single_key(command);
 }
 
@@ -211,6 +201,10 @@ RedisReply AtomicCommand::run_extended_part(const Args& command) {
 }
 
 RedisReply AtomicCommand::run_about_all(const Args& command, std::size_t most_keys) {
+  if (!at_.database.is_single_partition())
+    return RedisReply::error(absl::StrCat("CROSSSLOT ", command.front(),
+                                          " needs all partitions of this database, and a script "
+                                          "runs in one: send it outside the script"));
   if (RedisReply error = redis::check_grant_about_all(keys_.grant(), command); error.is_error())
     return error;
   if (auto instead = keys_.intercepted(command); instead.has_value()) return *instead;

@@ -18,6 +18,27 @@ using KeyEvents = redis::key_events::Wanted;
 
 }  // namespace
 
+RedisReply KeyRunner::check_key(const CommandSite& at, const std::string& key) const {
+  // Such a key would be mistaken for one of an unsharded database.
+  if (at.database.layout == BucketLayout::kHashed && key.starts_with(storage::kWhole))
+    return RedisReply::error("ERR a key of a sharded database cannot begin with {\\x01}");
+  if (!at.checks_keys) return {};
+  const KeyPlacement placement = storage::placement_of(at.database, redis::stored_key(key));
+  if (peer_states_.ring.partition_of(placement) == at.partition) return {};
+  constexpr std::size_t kShownBytes = 128;
+  return RedisReply::error(absl::StrCat(
+      "CROSSSLOT the command or script uses '", key.substr(0, kShownBytes),
+      "', which may be on other nodes than its first declared key: give all of its keys the same "
+      "hash tag, as in {user:1}:count"));
+}
+
+RedisReply KeyRunner::check_named_keys(const CommandSite& at, const Args& args) const {
+  if (!at.checks_keys) return {};
+  for (const std::string& key : redis::keys_in(args))
+    if (RedisReply error = check_key(at, key); error.is_error()) return error;
+  return {};
+}
+
 std::optional<RedisReply> KeyRunner::run(const CommandSite& at, const Args& args, bool at_once,
                                          CommandProgress* progress) {
   const redis::Command* command = redis::find_command(args.front());
@@ -30,9 +51,7 @@ std::optional<RedisReply> KeyRunner::run(const CommandSite& at, const Args& args
     if (error.is_error()) return error;
   }
   if (auto instead = intercepted(args); instead.has_value()) return instead;
-  // Or it would be stored as a key of a single-partition database is, and found as another one.
-  if (!at.database.is_single_partition && args.at(1).starts_with(storage::kWhole))
-    return RedisReply::error("ERR a key of a sharded database cannot begin with {\\x01}");
+  if (RedisReply error = check_key(at, args.at(1)); error.is_error()) return error;
 
   const std::size_t written = deltas_.size();
   Keyspace& keyspace = keyspace_at(at.partition);

@@ -31,6 +31,8 @@ struct CommandSite {
   Step& step;
   Partition partition;
   const storage::Bucket& database;
+  bool checks_keys =
+      false;  // The command may name keys of other partitions, which it must not use.
 };
 
 class KeyRunner {
@@ -57,6 +59,8 @@ class KeyRunner {
                                    CommandProgress& progress);
   // Flushes the database with one write. Returns nothing if its keys must be deleted one by one.
   std::optional<RedisReply> flush_at_once(const CommandSite& at);
+  // Returns CROSSSLOT if the multi-key command names a key that it must not use here, or a null reply.
+  RedisReply check_named_keys(const CommandSite& at, const Args& args) const;
   // Returns true if the key is visible.
   bool exists(const CommandSite& at, const std::string& key);
 
@@ -113,6 +117,7 @@ class KeyRunner {
   void add_expired_event(const std::string& expiry);
 
  private:
+  RedisReply check_key(const CommandSite& at, const std::string& key) const;
   // Adds the keyspace events of a command that has changed a key.
   void add_key_events(const CommandSite& at, const Args& args, const RedisReply& reply,
                       redis::key_events::Wanted wanted);

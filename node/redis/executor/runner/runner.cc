@@ -10,6 +10,7 @@
 #include "node/redis/executor/runner/atomic_command.h"
 #include "node/redis/executor/runner/scratch_replica.h"
 #include "node/redis/executor/runner/steps.h"
+#include "node/redis/key/names.h"
 #include "node/redis/table/disk_space.h"
 #include "node/redis/table/grant.h"
 #include "node/storage/memory_engine.h"
@@ -59,7 +60,9 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
                                              const storage::Bucket& database, const Args& args,
                                              Progress& progress, bool at_once) {
   KV_CHECK(keys_.has_replica(partition), "only a replica of the partition carries a command out");
-  const CommandSite at{step, partition, database};
+  CommandSite at{step, partition, database};
+  at.checks_keys =
+      !database.is_single_partition() && redis::is_multi_key(args) && args.front() != redis::kFlush;
   keys_.set_client_command(&args);
   if (is_full_ && redis::adds_data(args)) {
     has_rejected_ = true;
@@ -75,7 +78,7 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
     const redis::AllKeys all = keys_.all_keys(at);
     return redis::count_keys(args, all.database, all.counts, all.rng);
   }
-  if (!redis::is_multi_key(args, database.is_single_partition)) {
+  if (!redis::is_multi_key(args)) {
     if (at_once && !progress.has_part()) return keys_.run(at, args, true);
     return keys_.run(at, args, false, &progress);
   }
@@ -96,6 +99,7 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
   if (!keys_.grant().empty() && args.front() != redis::kFlush)
     if (RedisReply error = redis::check_grant_of_named(keys_.grant(), args); error.is_error())
       return error;
+  if (RedisReply error = keys_.check_named_keys(at, args); error.is_error()) return error;
   begin_steps(args, progress);
   return take_steps(at, args, progress);
 }
@@ -137,12 +141,12 @@ std::optional<RedisReply> CommandRunner::take_steps(const CommandSite& at, const
   return reply;
 }
 
-std::pair<RedisReply, Dot> CommandRunner::try_in_empty(Now now, const std::string& name,
+std::pair<RedisReply, Dot> CommandRunner::try_in_empty(Now now, storage::Bucket database,
                                                        const Args& args) {
-  storage::Bucket database{PolicyKind::kRedis, name};
-  database.is_single_partition = true;
+  // A database that is to be strict takes any key.
+  if (database.layout == BucketLayout::kHashed) database.layout = BucketLayout::kSingle;
   const Partition partition = peer_states_.ring.partition_of(
-      storage::placement_of(storage::leaves_under(database, "any", {}).from), 0);
+      storage::placement_of(database, redis::stored_key(redis::routing_key(args))));
   const storage::MemoryEngine empty;
   ScratchReplica scratch(partition, empty, now, peer_states_.ring.format());
   HlcClock hlc(0);
@@ -204,7 +208,7 @@ bool CommandRunner::needs_space_in_rehearsal(const CommandSite& at, const Args& 
     return redis::out_of_disk_space(command, low_disk_);
   });
   rehearsal.keys_.set_client_command(&args);
-  rehearsal.run_atomically({scratch.step(), at.partition, at.database}, args, true);
+  rehearsal.run_atomically({scratch.step(), at.partition, at.database, at.checks_keys}, args, true);
   return needs_space;
 }
 

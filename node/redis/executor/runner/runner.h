@@ -42,7 +42,7 @@ class CommandRunner {
   std::optional<RedisReply> run(Step& step, Partition partition, const storage::Bucket& database,
                                 const Args& args, Progress& progress, bool at_once = false);
   // Runs a command in an empty scratch database. Returns its reply or, if it writes, its first dot.
-  std::pair<RedisReply, Dot> try_in_empty(Now now, const std::string& name, const Args& args);
+  std::pair<RedisReply, Dot> try_in_empty(Now now, storage::Bucket database, const Args& args);
   // Sets the keys that later commands may use (node/redis/table/grant.h).
   void set_grant(const std::string& grant) { keys_.set_grant(grant); }
   // Renews the budget of leaves that commands may read in one turn.
