@@ -56,7 +56,7 @@ class ThreeNodes(Case):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(HttpNodes(3))
+        cls.cluster = cls.enterClassContext(HttpNodes(3, "partitions = 256"))
         cls.ports = [each["http"] for each in cls.cluster.ports.values()]
 
     def test_a_session_outgrows_the_default_buffer_of_nginx(self) -> None:

@@ -67,7 +67,7 @@ TEST(Strings, SetComparesTheValue) {
           {"SET k v IFDEQ 9555e8555c62dcfd", "OK"},
           {"SET k v IFEQ v EX 100", "OK"},
           {"TTL k", "100"},
-          {"SET k w IFEQ v XX", "ERR syntax error"},
+          {"SET k w XX IFEQ v", "ERR syntax error"},
           {"SET k w IFEQ v IFNE w", "ERR syntax error"},
           {"SADD s a", "1"},
           {"SET s v IFNE a", kWrongType}});
