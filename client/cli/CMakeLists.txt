@@ -18,4 +18,5 @@ kv_test(cli_test
        commands/import/advice_test.cc commands/import/import_command_test.cc commands/import/unfinished_test.cc commands/inspect/inspect_commands_test.cc commands/keys/key_commands_test.cc commands/keys/scan_commands_test.cc
        commands/cluster/region_test.cc commands/io/session_file_test.cc commands/testing/cli_fixture.cc commands/keys/watch_command_test.cc
        commands/cluster/kubernetes/rollout_test.cc commands/cluster/status_regions_test.cc commands/cluster/top_command_test.cc shell/shell_test.cc
+       commands/export/spool_test.cc commands/migrate/database_map_test.cc commands/migrate/database_usage_test.cc
   DEPS kv_cli kv_client_testing nlohmann_json::nlohmann_json)

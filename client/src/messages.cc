@@ -351,6 +351,8 @@ NodeReport to_report(const v1::StatusResponse& response) {
   report.version = response.version();
   report.commit = response.commit();
   report.redis_address = response.redis_address();
+  for (const auto& database : response.databases())
+    report.databases.push_back({database.name(), database.used_bytes(), database.evicted_keys()});
   report.keys = response.keys();
   report.partitions = response.partitions();
   report.partitions_total = response.partitions_total();

@@ -8,6 +8,7 @@ kv_library(kv_cli_commands
        keys/scan_command.cc io/session_file.cc keys/set_command.cc cluster/status_command.cc cluster/status_regions.cc io/terminal.cc cluster/top_command.cc keys/ttl_command.cc inspect/wait_command.cc keys/watch_command.cc
        backup/backup_command.cc backup/lifted_limits.cc backup/restore_command.cc
        cluster/kubernetes/controller.cc cluster/kubernetes/quantity.cc cluster/kubernetes/rollout.cc cluster/probes.cc
+       export/rdb_export.cc export/rdb_keys.cc export/rdb_streams.cc export/spool.cc import/append_only.cc
        lock/descendants.cc lock/guard.cc lock/guarded.cc lock/lock_command.cc lock/value_file.cc
        migrate/migrate_command.cc migrate/redis_port.cc migrate/snapshot_import.cc
        users/login_command.cc users/openness.cc users/password.cc users/restore.cc users/rights.cc users/user_command.cc users/whoami_command.cc
@@ -32,5 +33,6 @@ kv_library(kv_cli_migrate
   SRCS migrate/changes.cc migrate/checkpoint.cc migrate/copier.cc migrate/dialogue.cc migrate/feed.cc migrate/follower.cc migrate/key_copy.cc
        migrate/link.cc migrate/migration.cc migrate/replayer.cc migrate/resp.cc migrate/scanner.cc migrate/server.cc
        migrate/field_repairs.cc migrate/missing_commands.cc migrate/shard.cc migrate/shard_follower.cc migrate/slot_map.cc migrate/source.cc
+       migrate/database_map.cc migrate/database_usage.cc migrate/size_guard.cc
   DEPS absl::statusor kv_cli_records kv_client kv_rdb
   PRIVATE_DEPS absl::str_format absl::strings kv_cli_text OpenSSL::SSL OpenSSL::Crypto Threads::Threads)

@@ -238,12 +238,6 @@ Flag Flags::durability(client::Durability& target, Description description) {
   return choice("--durability", target, choices, description);
 }
 
-Flag Flags::format(std::optional<RecordFormat>& target, const std::string& fallback) {
-  const Choices<RecordFormat> choices = {
-      {"json", RecordFormat::kJson}, {"tsv", RecordFormat::kTsv}, {"csv", RecordFormat::kCsv}};
-  return choice("--format", target, choices, "Format of the records [" + fallback + "]");
-}
-
 absl::Status Flags::finish() const {
   for (const auto& check : later_)
     if (absl::Status status = check(); !status.ok()) return status;

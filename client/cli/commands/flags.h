@@ -107,7 +107,6 @@ class Flags {
   Flag request_id(std::string& target);
   Flag first_attempt(WriteFlags& write);
   Flag durability(client::Durability& target, Description description);
-  Flag format(std::optional<RecordFormat>& target, const std::string& fallback);
 
   // After the arguments are read: decodes and checks what is base64, tokens and request ids. kInvalidArgument names the flag.
   absl::Status finish() const;

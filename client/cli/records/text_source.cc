@@ -24,6 +24,8 @@ absl::Status check_kind(absl::string_view head, bool trusted) {
       {"\x28\xb5\x2f\xfd", "compressed with zstd", "zstdcat FILE | kv import -"},
       {"\xfd\x37\x7aXZ", "compressed with xz", "xzcat FILE | kv import -"},
       {"BZh", "compressed with bzip2", "bzcat FILE | kv import -"},
+      {"*2\r\n", "an append-only file of Redis",
+       "load it into Redis, run SAVE, and import dump.rdb"},
       {"%PDF-", "a PDF document", "export its table as CSV"},
       {"SQLite format 3", "an SQLite database",
        "sqlite3 FILE .tables lists its tables, and docs/import.md shows how to import one"},

@@ -430,6 +430,12 @@ struct NodeReport {
     std::uint64_t plain = 0;
     std::uint64_t tls = 0;
   };
+  // A Redis database that has a size limit.
+  struct Database {
+    std::string name{};
+    std::uint64_t used_bytes = 0;    // in the partitions for which this node is the primary
+    std::uint64_t evicted_keys = 0;  // by this node, since it started or the limit was set
+  };
   struct Merges {
     std::uint64_t merged = 0;
     std::uint64_t refused = 0;
@@ -477,6 +483,7 @@ struct NodeReport {
   std::string region{};  // empty: the cluster has no regions
   std::vector<Region> regions{};
   std::string redis_address{};  // empty: it has no Redis port, or is too old to say
+  std::vector<Database> databases{};
 };
 
 // Who has one write.

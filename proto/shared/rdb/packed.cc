@@ -130,6 +130,26 @@ Texts read_intset(Reader& outer) {
   return outer.is_broken() ? Texts{} : texts;
 }
 
+Texts read_zipmap(Reader& outer) {
+  constexpr std::uint8_t kLong = 254;  // As a size: four bytes follow. As the count: not counted.
+  const std::string whole = outer.text();
+  Room plenty(whole.size());
+  Reader reader(whole, plenty);
+  const std::size_t count = reader.byte();
+  Texts texts;
+  for (std::uint8_t first = reader.byte(); first != kEnd && !reader.is_broken();
+       first = reader.byte()) {
+    const std::uint64_t size = first == kLong ? reader.little(4) : first;
+    const std::uint8_t unused = texts.size() % 2 == 1 ? reader.byte() : 0;  // after a value
+    texts.emplace_back(reader.take(size));
+    reader.take(unused);
+    if (!outer.keep(texts.back().size())) break;
+  }
+  if (reader.is_broken() || !reader.is_at_end() || (count < kLong && texts.size() != 2 * count))
+    outer.give_up();
+  return outer.is_broken() ? Texts{} : texts;
+}
+
 // ---- Writing --------------------------------------------------------------------------------------------------------
 
 void Listpack::end_entry(std::size_t begin) {

@@ -15,6 +15,7 @@ namespace kv::rdb {
 Texts read_listpack(Reader& reader);
 Texts read_ziplist(Reader& reader);
 Texts read_intset(Reader& reader);
+Texts read_zipmap(Reader& reader);  // the fields and values of a hash, up to Redis 2.4
 
 class Listpack {
  public:

@@ -28,6 +28,7 @@ enum Format : std::uint8_t {
   kFields = 4,
   kScores = 5,
   kModule = 7,
+  kFieldsZipmap = 9,
   kListZiplist = 10,
   kIntset = 11,
   kScoresZiplist = 12,
@@ -40,7 +41,9 @@ enum Format : std::uint8_t {
   kSecondStream = 19,
   kMembersListpack = 20,
   kThirdStream = 21,
+  // The release candidates of Redis 7.4 wrote 22 and 23. Valkey uses 22 for a format of its own.
   kValkeyTimedFields = 22,
+  kEarlyTimedFieldsListpack = 23,
   kTimedFields = 24,
   kTimedFieldsListpack = 25,
   kFourthStream = 26,
@@ -108,9 +111,8 @@ std::int64_t field_time(std::uint64_t ms) {
 }
 
 // Each time is written as 1 more than its distance from the earliest.
-Value read_timed_fields(Reader& reader) {
+Value read_timed_fields(Reader& reader, std::uint64_t earliest) {
   Value value{Type::kHash};
-  const std::uint64_t earliest = reader.little(8);
   for (std::uint64_t count = reader.length(); count > 0 && !reader.is_broken(); --count) {
     const std::uint64_t distance = reader.length();
     value.expires_ms.push_back(distance == 0 ? 0 : field_time(earliest + distance - 1));
@@ -122,7 +124,6 @@ Value read_timed_fields(Reader& reader) {
 
 Value read_timed_listpack(Reader& reader) {
   Value value{Type::kHash};
-  reader.little(8);  // the earliest time
   Texts triples = read_listpack(reader);
   if (triples.size() % 3 != 0) reader.give_up();
   for (std::size_t i = 2; i < triples.size(); i += 3) {
@@ -189,12 +190,17 @@ Value read_contents(Reader& reader, Format format, std::uint64_t version) {
     case kFields:
       return {Type::kHash, read_texts(reader, 2 * static_cast<std::uint64_t>(reader.count()))};
     case kTimedFields:
-      return read_timed_fields(reader);
+      return read_timed_fields(reader, reader.little(8));
     case kTimedFieldsListpack:
+      reader.little(8);  // the earliest time
+      return read_timed_listpack(reader);
+    case kEarlyTimedFieldsListpack:
       return read_timed_listpack(reader);
     case kValkeyTimedFields:
-      if (version < kValkey9) break;  // a release candidate of Redis used the number too
-      return read_valkey_fields(reader);
+      // The release candidates wrote absolute times, as if the earliest were 1.
+      return version < kValkey9 ? read_timed_fields(reader, 1) : read_valkey_fields(reader);
+    case kFieldsZipmap:
+      return {Type::kHash, read_zipmap(reader)};
     case kFieldsZiplist:
       return {Type::kHash, read_ziplist(reader)};
     case kFieldsListpack:
@@ -321,49 +327,64 @@ std::string sealed(std::string bytes, std::uint64_t version) {
   return bytes;
 }
 
+std::uint8_t ValueEncoder::format() const {
+  switch (type_) {
+    case Type::kList:
+      return kTexts;
+    case Type::kSet:
+      return kMembers;
+    case Type::kHash:
+      if (earliest_ms_ == 0) return kFields;
+      return version_ >= kValkey9 ? kValkeyTimedFields : kTimedFields;
+    case Type::kSortedSet:
+      return kScores;
+    case Type::kStream:
+      return kSecondStream;
+    case Type::kString:
+    case Type::kUnsupported:
+      break;
+  }
+  return kText;
+}
+
+void ValueEncoder::add_head(std::string& bytes, std::uint64_t elements) const {
+  if (format() == kTimedFields) add_little(bytes, static_cast<std::uint64_t>(earliest_ms_), 8);
+  if (format() != kText) add_length(bytes, elements);
+}
+
+void ValueEncoder::add_element(std::string& bytes, const Element& element) const {
+  const std::int64_t ms = element.expires_ms;
+  if (format() == kTimedFields)
+    add_length(bytes, ms == 0 ? 0 : static_cast<std::uint64_t>(ms - earliest_ms_ + 1));
+  add_text(bytes, element.text);
+  if (type_ == Type::kHash) add_text(bytes, element.value);
+  if (format() == kValkeyTimedFields)
+    add_little(bytes, static_cast<std::uint64_t>(ms == 0 ? -1 : ms), 8);
+  if (type_ == Type::kSortedSet) add_little(bytes, std::bit_cast<std::uint64_t>(element.score), 8);
+}
+
 std::string to_payload(const Value& value) {
   std::int64_t earliest = 0;
   for (const std::int64_t ms : value.expires_ms)
     if (ms != 0 && (earliest == 0 || ms < earliest)) earliest = ms;
+  const std::uint64_t version = earliest == 0 ? kRedis70 : kRedis74;
+  const ValueEncoder encoder(value.type, version, earliest);
   std::string bytes;
-  const auto begin = [&](Format format, std::size_t width) {
-    add_little(bytes, format, 1);
-    if (format == kTimedFields) add_little(bytes, static_cast<std::uint64_t>(earliest), 8);
-    if (format != kText) add_length(bytes, value.items.size() / width);
-  };
-  switch (value.type) {
-    case Type::kUnsupported:
-      break;
-    case Type::kString:
-      begin(kText, 1);
-      break;
-    case Type::kList:
-      begin(kTexts, 1);
-      break;
-    case Type::kSet:
-      begin(kMembers, 1);
-      break;
-    case Type::kHash:
-      begin(earliest == 0 ? kFields : kTimedFields, 2);
-      break;
-    case Type::kSortedSet:
-      begin(kScores, 1);
-      break;
-    case Type::kStream:
-      add_little(bytes, kSecondStream, 1);
-      add_stream(bytes, value.stream);
-      break;
+  add_little(bytes, encoder.format(), 1);
+  if (value.type == Type::kStream) {
+    add_stream(bytes, value.stream);
+    return sealed(std::move(bytes), version);
   }
-  for (std::size_t i = 0; i < value.items.size(); ++i) {
-    if (earliest != 0 && i % 2 == 0) {
-      const std::int64_t ms = value.expires_ms[i / 2];
-      add_length(bytes, ms == 0 ? 0 : static_cast<std::uint64_t>(ms - earliest + 1));
-    }
-    add_text(bytes, value.items[i]);
-    if (value.type == Type::kSortedSet)
-      add_little(bytes, std::bit_cast<std::uint64_t>(value.scores[i]), 8);
+  const std::size_t width = value.type == Type::kHash ? 2 : 1;
+  encoder.add_head(bytes, value.items.size() / width);
+  for (std::size_t i = 0; i < value.items.size() / width; ++i) {
+    Element element{value.items[i * width]};
+    if (value.type == Type::kHash) element.value = value.items[i * width + 1];
+    if (value.type == Type::kSortedSet) element.score = value.scores[i];
+    if (earliest != 0) element.expires_ms = value.expires_ms[i];
+    encoder.add_element(bytes, element);
   }
-  return sealed(std::move(bytes), earliest == 0 ? kRedis70 : kRedis74);
+  return sealed(std::move(bytes), version);
 }
 
 }  // namespace kv::rdb

@@ -1,4 +1,4 @@
-// What DUMP answers and RESTORE takes: a whole key, as in a snapshot. Reads what Redis 4 to 8.8 and
+// What DUMP answers and RESTORE takes: a whole key, as in a snapshot. Reads what Redis up to 8.8 and
 // Valkey up to 9.1 write. Writes what Redis 7.0 reads, or 7.4 for a hash with field TTLs.
 #pragma once
 
@@ -35,5 +35,33 @@ Value read_value(Reader& reader, std::uint8_t format, std::uint64_t version,
 
 // Skips the data of a module, and returns the name of its type.
 std::string skip_module(Reader& reader);
+
+// A string, or one element of a collection.
+struct Element {
+  std::string_view text{};      // the string, list element, member or field
+  std::string_view value{};     // of a hash field
+  double score = 0;             // of a member of a sorted set
+  std::int64_t expires_ms = 0;  // of a hash field; 0: never
+};
+
+// Encodes a value element by element, so that it need not be in memory as a whole. For the contents
+// of a stream, see stream_codec.h.
+class ValueEncoder {
+ public:
+  // `earliest_ms` is the earliest expiry among the fields of a hash, or 0 if none has a TTL. Field
+  // TTLs need the version kRedis74 or kValkey9.
+  ValueEncoder(Type type, std::uint64_t version, std::int64_t earliest_ms = 0)
+      : type_(type), version_(version), earliest_ms_(earliest_ms) {}
+
+  // The byte that begins a payload, or precedes the key in a snapshot.
+  std::uint8_t format() const;
+  void add_head(std::string& bytes, std::uint64_t elements) const;
+  void add_element(std::string& bytes, const Element& element) const;
+
+ private:
+  const Type type_;
+  const std::uint64_t version_;
+  const std::int64_t earliest_ms_;
+};
 
 }  // namespace kv::rdb

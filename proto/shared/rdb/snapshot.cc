@@ -12,8 +12,11 @@ namespace kv::rdb {
 namespace {
 
 enum Opcode : std::uint8_t {
+  kEarlyModuleValue = 6,
+  kValkeySlotImport = 243,
   kSlotSizes = 244,
   kLibraryCode = 245,
+  kEarlyLibrary = 246,
   kModuleState = 247,
   kIdleTime = 248,
   kFrequency = 249,
@@ -26,6 +29,18 @@ enum Opcode : std::uint8_t {
 };
 
 constexpr std::uint64_t kFirstWithChecksum = 5;
+
+const char* why_unreadable(std::uint8_t code, std::uint64_t version) {
+  if (code == kEarlyModuleValue)
+    return "a module's value in the format of the release candidates of Redis 4.0, which only that "
+           "module can read. Delete the key, and save again";
+  if (code == kEarlyLibrary)
+    return "a function library in the format of the release candidates of Redis 7.0, which no "
+           "release reads. Run FUNCTION FLUSH, and save again";
+  if (code == kValkeySlotImport && version >= kValkey9)
+    return "the state of an unfinished slot migration. Save again when that has ended";
+  return "corrupt, or newer than Redis 8.8 and Valkey 9.1";
+}
 
 }  // namespace
 
@@ -74,6 +89,7 @@ bool Snapshot::read_part(Reader& reader, std::uint8_t code, Record& record) {
       const std::string text = reader.text();
       if (name == "repl-stream-db" && !absl::SimpleAtoi(text, &stream_database_))
         stream_database_ = 0;
+      if (name == "aof-base") is_append_only_base_ = text == "1";
       return false;
     }
     case kExpiryInMs:
@@ -116,15 +132,59 @@ std::optional<Record> Snapshot::next() {
     if (is_short_) {
       error_ = absl::StrCat("it breaks off after ", position_, " bytes");
     } else if (reader.is_broken()) {
-      error_ = absl::StrCat(
-          "the record \"", absl::CHexEscape(record.text.substr(0, 200)), "\" of type ", code,
-          " at byte ", position_, " is ",
-          room.is_full() ? "too large" : "corrupt, or newer than Redis 8.8 and Valkey 9.1");
+      error_ = absl::StrCat("the record \"", absl::CHexEscape(record.text.substr(0, 200)),
+                            "\" of type ", code, " at byte ", position_, " is ",
+                            room.is_full() ? "too large" : why_unreadable(code, version_));
     } else if (is_complete) {
       return record;
     }
   }
   return std::nullopt;
+}
+
+SnapshotWriter::SnapshotWriter(std::ostream& out, std::uint64_t version)
+    : out_(out), version_(version) {
+  write(version >= kValkey9 ? absl::StrCat("VALKEY", absl::Dec(version, absl::kZeroPad3))
+                            : absl::StrCat("REDIS", absl::Dec(version, absl::kZeroPad4)));
+}
+
+void SnapshotWriter::write(std::string_view bytes) {
+  out_.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  sum_ = checksum(bytes, sum_);
+  size_ += bytes.size();
+}
+
+void SnapshotWriter::add_library(std::string_view code) {
+  std::string bytes;
+  add_little(bytes, kLibraryCode, 1);
+  add_text(bytes, code);
+  write(bytes);
+}
+
+void SnapshotWriter::select(std::uint64_t database) {
+  std::string bytes;
+  add_little(bytes, kSelect, 1);
+  add_length(bytes, database);
+  write(bytes);
+}
+
+void SnapshotWriter::begin_key(std::string_view key, std::uint8_t format, std::int64_t expires_ms) {
+  std::string bytes;
+  if (expires_ms != 0) {
+    add_little(bytes, kExpiryInMs, 1);
+    add_little(bytes, static_cast<std::uint64_t>(expires_ms), 8);
+  }
+  add_little(bytes, format, 1);
+  add_text(bytes, key);
+  write(bytes);
+  ++keys_;
+}
+
+void SnapshotWriter::finish() {
+  std::string bytes;
+  add_little(bytes, kEndOfSnapshot, 1);
+  add_little(bytes, checksum(bytes, sum_), 8);
+  write(bytes);
 }
 
 }  // namespace kv::rdb

@@ -55,32 +55,6 @@ void add_entry(Listpack& pack, const StreamEntry& entry, const StreamId& first) 
   pack.add_number(static_cast<std::int64_t>(fields.size() + 4));
 }
 
-void add_entries(std::string& bytes, const std::vector<StreamEntry>& entries) {
-  std::string packs;
-  std::uint64_t count = 0;
-  for (std::size_t at = 0; at < entries.size(); ++count) {
-    const StreamId first = entries[at].id;
-    Listpack pack;
-    std::int64_t here = 0;
-    while (at < entries.size() && here < static_cast<std::int64_t>(kEntriesAtOnce) &&
-           pack.size() < kBytesAtOnce) {
-      add_entry(pack, entries[at++], first);
-      ++here;
-    }
-    Listpack
-        head;  // how many there are and were deleted, and which fields most have: each names its own
-    for (const std::int64_t number : {here, std::int64_t{0}, std::int64_t{0}, std::int64_t{0}})
-      head.add_number(number);
-    head.append(pack);
-    std::string id;
-    add_raw_id(id, first);
-    add_text(packs, id);
-    add_text(packs, head.take());
-  }
-  add_length(bytes, count);
-  bytes.append(packs);
-}
-
 // Reads numbers and texts of a listpack one after another.
 class Items {
  public:
@@ -274,11 +248,43 @@ void skip_producers(Reader& reader) {
 
 }  // namespace
 
+std::uint64_t add_stream_packs(std::string& packs, const std::vector<StreamEntry>& entries) {
+  std::uint64_t count = 0;
+  for (std::size_t at = 0; at < entries.size(); ++count) {
+    const StreamId first = entries[at].id;
+    Listpack pack;
+    std::int64_t here = 0;
+    while (at < entries.size() && here < static_cast<std::int64_t>(kEntriesAtOnce) &&
+           pack.size() < kBytesAtOnce) {
+      add_entry(pack, entries[at++], first);
+      ++here;
+    }
+    Listpack
+        head;  // how many there are and were deleted, and which fields most have: each names its own
+    for (const std::int64_t number : {here, std::int64_t{0}, std::int64_t{0}, std::int64_t{0}})
+      head.add_number(number);
+    head.append(pack);
+    std::string id;
+    add_raw_id(id, first);
+    add_text(packs, id);
+    add_text(packs, head.take());
+  }
+  return count;
+}
+
 void add_stream(std::string& bytes, const Stream& stream) {
-  add_entries(bytes, stream.entries);
-  add_length(bytes, stream.entries.size());
+  std::string packs;
+  add_length(bytes, add_stream_packs(packs, stream.entries));
+  bytes.append(packs);
+  add_stream_end(bytes, stream, stream.entries.size(),
+                 stream.entries.empty() ? StreamId{} : stream.entries.front().id);
+}
+
+void add_stream_end(std::string& bytes, const Stream& stream, std::uint64_t length,
+                    const StreamId& first) {
+  add_length(bytes, length);
   add_id(bytes, stream.last);
-  add_id(bytes, stream.entries.empty() ? StreamId{} : stream.entries.front().id);
+  add_id(bytes, first);
   add_id(bytes, stream.deleted);
   add_length(bytes, static_cast<std::uint64_t>(stream.added));
   add_length(bytes, stream.groups.size());

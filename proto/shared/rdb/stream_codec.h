@@ -15,6 +15,14 @@ enum class StreamVersion : std::uint8_t {
 };
 
 void add_stream(std::string& bytes, const Stream& stream);  // as the second
+
+// The same in parts, for a stream that is not in memory as a whole. It consists of the number of its
+// listpacks (add_length), those listpacks, and the end. add_stream_packs returns how many it has
+// added. add_stream_end takes the number of entries and the first id in place of `stream.entries`.
+std::uint64_t add_stream_packs(std::string& packs, const std::vector<StreamEntry>& entries);
+void add_stream_end(std::string& bytes, const Stream& stream, std::uint64_t length,
+                    const StreamId& first);
+
 // Breaks the reader where anything is wrong.
 Stream read_stream(Reader& reader, StreamVersion version);
 

@@ -72,7 +72,7 @@ TEST_F(BashCompletion, OffersValues) {
   EXPECT_EQ(offers("kv get k --level ="), "all local one quorum");
   EXPECT_EQ(offers("kv -o t"), "table");
   EXPECT_EQ(offers("kv put k v --durability ''"), "disk os");
-  EXPECT_EQ(offers("kv export --format ''"), "csv json tsv");
+  EXPECT_EQ(offers("kv export --format ''"), "csv json rdb tsv");
   EXPECT_EQ(offers("kv completion ''"), "bash fish zsh");
   EXPECT_EQ(offers("kv --endpoints ''"), "");
 }

@@ -1,6 +1,7 @@
 #include <signal.h>
 
 #include "client/cli/commands/command.h"
+#include "client/cli/commands/import/append_only.h"
 #include "client/cli/commands/import/importer.h"
 #include "client/cli/commands/import/unfinished.h"
 #include "client/cli/commands/io/input.h"
@@ -40,6 +41,8 @@ class Import : public ClientCommand {
     flags.number("--in-flight", settings_.in_flight, 1, 256, "Concurrent requests [8]");
     flags.duration("--retry-for", settings_.retry_for, "How long to retry what fails [30s]");
     flags.base64("The columns of TSV are base64");
+    flags.on("--base-only", base_only_,
+             "Of an appendonlydir, leave out the writes after its snapshot");
     redis_port_.declare(flags);
   }
 
@@ -49,7 +52,9 @@ class Import : public ClientCommand {
   }
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
-    absl::StatusOr<Input> input = open_input(file_, console);
+    const auto base = append_only_base(file_, base_only_);
+    if (!base.ok()) return report_usage(base.status(), options.output, console);
+    absl::StatusOr<Input> input = open_input(base->value_or(file_), console);
     if (!input.ok()) return report_usage(input.status(), options.output, console);
     const Unfinished unfinished(file_, options.bucket, options.endpoints);
     if (absl::Status earlier = unfinished.check(); !earlier.ok() && !skip_.given())
@@ -63,7 +68,14 @@ class Import : public ClientCommand {
       return report_usage(absl::InvalidArgumentError(
                               completed(std::string(source.status().message()), settings_.typed)),
                           options.output, console);
-    if (source->is_snapshot()) return ask_for_snapshot(*input, *source, options, client, console);
+    if (source->is_snapshot())
+      return ask_for_snapshot(*input, *source, base_only_ || base->has_value(), options, client,
+                              console);
+    if (base_only_ || redis_port_.has_databases())
+      return report_usage(
+          absl::InvalidArgumentError("nothing is imported: --databases and --base-only are for "
+                                     "snapshots of Redis, and the file is not one"),
+          options.output, console);
     reading.base64 = options.base64;
     reading.is_foreign = source->was_utf16();
     if (!source->is_converted()) settings_.bytes = input->size;
@@ -79,23 +91,28 @@ class Import : public ClientCommand {
   }
 
  private:
-  ExitCode ask_for_snapshot(Input& input, TextSource& source, const Options& options,
-                            client::Client& client, Console& console) const {
+  ExitCode ask_for_snapshot(Input& input, TextSource& source, bool accepts_base,
+                            const Options& options, client::Client& client,
+                            Console& console) const {
     if (options.bucket != Options{}.bucket || skip_.given() ||
         settings_.reading.format.has_value() || settings_.durability != client::Durability::kOs)
       return report_usage(
           absl::InvalidArgumentError(
               "nothing is imported: the file is a snapshot of Redis, whose keys go into their own "
-              "databases. Leave out --bucket, --durability, --format and --skip"),
+              "databases. Leave out --bucket, --durability, --format and --skip; --databases "
+              "chooses and renumbers them"),
           options.output, console);
+    migrate::SizeGuard guard(client, options.timeout);
     return redis_port_.run(options, client, console, settings_.retry_for,
                            [&](const auto& nodes, const auto& dialogue) {
-                             return import_snapshot(input, source, nodes, dialogue);
+                             return import_snapshot(input, source, accepts_base, nodes, guard,
+                                                    dialogue);
                            });
   }
 
   RedisPort redis_port_;
   std::string file_;  // "-": standard input
+  bool base_only_ = false;
   Flag skip_;
   ImportSettings settings_;
 };
@@ -142,7 +159,12 @@ Values that have expired are not stored. Users are left to kv user restore.
 
 A snapshot of Redis or Valkey (dump.rdb) goes through the nodes' Redis port into
 the databases that it names, and replaces keys of the same name. Each key that
-cannot be stored is named, and the exit code is 5. See docs/migrate.md.
+cannot be stored is named, and the exit code is 5. --databases 0,3:1 takes only
+databases 0 and 3, and stores the latter as number 1. An appendonlydir is
+rejected if it has writes after its snapshot. See docs/import.md.
+
+If the size limit of a Redis database evicts or rejects data, the exit code is
+5, and the message names a limit that is large enough.
 
 Blank lines are skipped. A line that is rejected is reported on standard error
 with its number and the reason, and the others are imported. After ten such

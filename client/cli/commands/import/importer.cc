@@ -1,5 +1,6 @@
 #include "client/cli/commands/import/importer.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 
 #include <algorithm>
@@ -25,6 +26,11 @@ bool concerns_one_record(const client::Failure& failure) {
     default:
       return false;
   }
+}
+
+bool is_database_full(const client::Failure& failure) {
+  return failure.code == absl::StatusCode::kResourceExhausted &&
+         absl::StrContains(failure.message, "'maxmemory'");
 }
 
 std::string random_name() {
@@ -56,6 +62,8 @@ Importer::Importer(std::istream& text, const ImportSettings& settings, const Opt
       run_(random_name()),
       reader_(text, settings.reading),
       targets_(options, settings.retry_for, client),
+      default_bucket_(options.bucket),
+      size_guard_(client, options.timeout),
       batcher_(settings.batch),
       log_(options, console),
       buckets_(settings.buckets),
@@ -72,6 +80,7 @@ ExitCode Importer::run() {
   read_all();
   send(batcher_.take());
   pipeline_.drain();
+  check_size_limits();
   if (stop_) {
     ended_early_at_ = stopped_at_ - 1;
     log_.stopped(last_line_sent_, *ended_early_at_);
@@ -171,6 +180,7 @@ void Importer::take_record(Record record, std::uint64_t line) {
     log_.refused(line, failure);
     return stop_at(line);
   }
+  if (*policy == "redis" && !admit_to_database(record, line)) return;
   auto writes =
       plan(std::move(record), {.policy = *policy, .run = run_, .line = line, .now_ms = wall_ms()});
   if (!writes.ok())
@@ -180,6 +190,38 @@ void Importer::take_record(Record record, std::uint64_t line) {
     std::optional<WriteBatch> full = batcher_.add(std::move(write));
     if (full.has_value()) send(*std::move(full));
   }
+}
+
+const std::string& Importer::bucket_named(const std::string& bucket) const {
+  return bucket.empty() ? default_bucket_ : bucket;
+}
+
+// Once a database has hit its size limit, more records would only evict more keys. They are still
+// counted, so that the error can name a limit for all of them.
+bool Importer::admit_to_database(const Record& record, std::uint64_t line) {
+  std::size_t bytes = record.value.size();
+  if (record.leaf.has_value()) {
+    bytes += record.leaf->element.size();
+    for (const std::string& field : record.leaf->path) bytes += field.size();
+  }
+  // The TTL of a hash field is stored like another field.
+  const bool has_field_ttl = record.leaf.has_value() && record.leaf->path.size() == 3;
+  const std::string& bucket = bucket_named(record.bucket);
+  size_guard_.count(bucket, record.key,
+                    (has_field_ttl ? 2 : 1) * migrate::limited_size(record.key, bytes));
+  if (!size_guard_.has_failed(bucket)) return true;
+  log_.refused(line, {.code = absl::StatusCode::kResourceExhausted,
+                      .message = absl::StrCat(bucket, " has reached its size limit")});
+  return false;
+}
+
+void Importer::check_size_limits() {
+  const std::optional<migrate::Fatal> error = size_guard_.verify();
+  if (!error.has_value()) return;
+  log_.failed({.code = absl::StatusCode::kResourceExhausted,
+               .message = absl::StrCat(error->what(), ", and store its records again"),
+               .outcome = error->code == kUnknown ? client::Outcome::kUnknown
+                                                  : client::Outcome::kNotApplied});
 }
 
 void Importer::send(WriteBatch batch) {
@@ -192,6 +234,7 @@ void Importer::send(WriteBatch batch) {
   std::vector<client::Operation> operations;
   for (PlannedWrite& write : batch.writes) {
     sent.push_back({.place = std::move(write.place),
+                    .bucket = write.operation.bucket,
                     .line = write.line,
                     .bytes = bytes_of(write.operation),
                     .expires = write.operation.expires_ms != 0,
@@ -218,7 +261,10 @@ void Importer::answered(const std::vector<Sent>& sent,
       continue;
     }
     log_.refused(sent[i].line, failure);
-    if (!concerns_one_record(failure)) stop_at(sent[i].line);
+    if (is_database_full(failure))
+      size_guard_.note_full(bucket_named(sent[i].bucket));
+    else if (!concerns_one_record(failure))
+      stop_at(sent[i].line);
   }
   log_.stored(records, bytes);
   for (const Sent& write : sent) places_.leave(write.place);

@@ -13,6 +13,7 @@
 #include "client/cli/commands/import/import_log.h"
 #include "client/cli/commands/import/targets.h"
 #include "client/cli/commands/io/interrupt.h"
+#include "client/cli/commands/migrate/size_guard.h"
 #include "client/cli/records/batcher.h"
 #include "client/cli/records/record_reader.h"
 #include "kv/batch_pipeline.h"
@@ -47,6 +48,7 @@ class Importer {
   // What is kept of a write while it is in flight.
   struct Sent {
     std::string place{};
+    std::string bucket{};
     std::uint64_t line = 0;
     std::size_t bytes = 0;
     bool expires = false;
@@ -58,6 +60,9 @@ class Importer {
   bool make_buckets();
   bool raise_floor(const FenceFloor& floor, std::uint64_t line);
   void take_record(Record record, std::uint64_t line);
+  bool admit_to_database(const Record& record, std::uint64_t line);
+  const std::string& bucket_named(const std::string& bucket) const;
+  void check_size_limits();
   void send(WriteBatch batch);
   void answered(const std::vector<Sent>& sent, const std::vector<client::OperationResult>& results);
   void stop_at(std::uint64_t line);
@@ -68,6 +73,8 @@ class Importer {
   const Interrupt interrupt_;
   RecordReader reader_;
   Targets targets_;
+  const std::string default_bucket_;
+  migrate::SizeGuard size_guard_;
   Batcher batcher_;
   PlacesInFlight places_;
   ImportLog log_;

@@ -51,14 +51,23 @@ class StatusLines {
 
 }  // namespace
 
-void RedisPort::declare(Flags& flags) {
+void RedisPort::declare(Flags& flags, const std::string& address_flag) {
+  address_flag_ = address_flag;
   const auto take = [this](const std::string& text) {
     const auto parsed = parse_endpoints(text);
     if (parsed.ok()) addresses_ = *parsed;
     return parsed.status();
   };
-  flags.parsed("--to", "HOST:PORT,...", take, "Dunlin's Redis ports [as the nodes tell]");
-  flags.text("--to-password-file", "FILE", password_file_, "Their password, if not that of --user");
+  const auto choose = [this](const std::string& text) {
+    const auto parsed = migrate::DatabaseMap::parse(text, migrate::kDatabases);
+    if (parsed.ok()) databases_ = *parsed;
+    return parsed.status();
+  };
+  flags.parsed("--databases", "N[:NEW],...", choose,
+               "The Redis databases to copy, and their new numbers [all]");
+  flags.parsed(address_flag, "HOST:PORT,...", take, "Dunlin's Redis ports [as the nodes tell]");
+  flags.text(address_flag + "-password-file", "FILE", password_file_,
+             "Their password, if not that of --user");
 }
 
 migrate::TargetSettings RedisPort::find(const Options& options, client::Client& client) const {
@@ -83,7 +92,8 @@ migrate::TargetSettings RedisPort::find(const Options& options, client::Client& 
   if (addresses.empty())
     throw Fatal(kUsage,
                 "no node tells a Redis port that this machine can reach. Set `redis` in the nodes' "
-                "configuration, or name one with --to HOST:PORT");
+                "configuration, or name one with " +
+                    address_flag_ + " HOST:PORT");
   client::Credentials login = options.credentials;
   if (!password_file_.empty()) {
     const absl::StatusOr<std::string> password = client::read_password(password_file_);
@@ -94,7 +104,8 @@ migrate::TargetSettings RedisPort::find(const Options& options, client::Client& 
   const bool is_tls = !login.authority_file.empty();
   migrate::TargetSettings settings{
       .level = name_of(
-          level_or(options, region->empty() ? client::Level::kQuorum : client::Level::kLocal))};
+          level_or(options, region->empty() ? client::Level::kQuorum : client::Level::kLocal)),
+      .databases = databases_};
   for (const std::string& address : addresses) {
     if (!login.password.empty() && !is_tls && !login.plain_password &&
         !is_loopback_address(address))

@@ -1,5 +1,5 @@
-// What the commands share that write through the cluster's Redis port: kv migrate, and kv import of
-// a snapshot.
+// What the commands share that use the cluster's Redis port: kv migrate, and kv import and kv export
+// of a snapshot.
 #pragma once
 
 #include "client/cli/commands/command.h"
@@ -11,7 +11,9 @@ class RedisPort {
  public:
   using Work = std::function<ExitCode(const migrate::TargetSettings&, const migrate::Dialogue&)>;
 
-  void declare(Flags& flags);
+  // `address_flag` names the ports, and begins the name of the flag for their password.
+  void declare(Flags& flags, const std::string& address_flag = "--to");
+  bool has_databases() const { return !databases_.named().empty(); }
 
   // Finds the nodes, runs the work, and reports its Fatal.
   ExitCode run(const Options& options, client::Client& client, Console& console,
@@ -20,8 +22,10 @@ class RedisPort {
  private:
   migrate::TargetSettings find(const Options& options, client::Client& client) const;
 
+  std::string address_flag_;
   std::vector<std::string> addresses_;
   std::string password_file_;
+  migrate::DatabaseMap databases_;
 };
 
 }  // namespace kv::cli

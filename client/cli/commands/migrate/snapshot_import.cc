@@ -2,6 +2,10 @@
 
 #include <absl/strings/str_cat.h>
 #include <unistd.h>
+#include <map>
+#include <sstream>
+#include <utility>
+#include "client/cli/commands/import/append_only.h"
 #include "client/cli/commands/migrate/copier.h"
 #include "client/cli/text/human.h"
 #include "proto/shared/rdb/snapshot.h"
@@ -20,39 +24,83 @@ bool is_end_of_transfer(std::streambuf& bytes) {
          (rest.size() == 40 && rest.find_first_not_of("0123456789abcdef") == std::string::npos);
 }
 
-// Returns the number of its keys.
-std::uint64_t check_snapshot(std::streambuf& bytes, const migrate::Dialogue& dialogue) {
+// Reads the properties at the beginning of a snapshot ahead, and then passes on all its bytes.
+class SnapshotBytes : public PieceBuffer {
+ public:
+  SnapshotBytes(std::streambuf& source, bool accepts_base) : source_(source), head_(1024, '\0') {
+    head_.resize(static_cast<std::size_t>(source.sgetn(head_.data(), std::ssize(head_))));
+    std::stringbuf bytes(head_);
+    rdb::Snapshot beginning(bytes, head_.size());
+    beginning.next();
+    if (beginning.is_append_only_base() && !accepts_base)
+      throw migrate::Fatal(
+          kUsage, absl::StrCat("nothing is imported: this is only the base file of an append-only "
+                               "directory, whose other files have the later writes. ",
+                               kAppendOnlyAdvice, ". --base-only imports it without them"));
+  }
+
+ private:
+  std::string next_piece() override {
+    return head_.empty() ? read_ready(source_) : std::exchange(head_, {});
+  }
+
+  std::streambuf& source_;
+  std::string head_;
+};
+
+// Counts the size of the chosen databases, and returns the number of their keys.
+std::uint64_t check_snapshot(std::streambuf& bytes, const migrate::DatabaseMap& databases,
+                             migrate::Copier& copier, const migrate::Dialogue& dialogue) {
   rdb::Snapshot snapshot(bytes, migrate::kMostKeyMemory);
   std::uint64_t keys = 0;
-  while (const std::optional<rdb::Record> record = snapshot.next()) {
+  std::map<std::uint64_t, std::uint64_t> left_out;  // the number of keys by database
+  while (std::optional<rdb::Record> record = snapshot.next()) {
     dialogue.stop_if_interrupted();
-    if (record->kind == rdb::Record::Kind::kKey) ++keys;
+    if (record->kind != rdb::Record::Kind::kKey) continue;
+    ++(databases.target_of(record->database).has_value() ? keys : left_out[record->database]);
+    if (record->expires_ms == 0 || record->expires_ms >= migrate::wall_ms())
+      copier.count({{record->database, std::move(record->text)}, std::move(record->value)});
   }
   if (!snapshot.error().empty()) throw BadInput("cannot read the snapshot: " + snapshot.error());
   if (!is_end_of_transfer(bytes)) throw BadInput(kAfterSnapshot);
+  for (const auto& [database, count] : left_out)
+    dialogue.say(
+        absl::StrCat("left out: database ", database, " with ", with_commas(count), " keys"));
+  if (keys == 0 && !left_out.empty()) throw BadInput("--databases names no database that has keys");
   return keys;
+}
+
+void stop_at_size_limit(const char* outcome, const std::optional<migrate::Fatal>& error) {
+  if (error.has_value())
+    throw migrate::Fatal(error->code, absl::StrCat(outcome, error->what(), ", and import again"));
 }
 
 }  // namespace
 
-ExitCode import_snapshot(Input& input, TextSource& source, const migrate::TargetSettings& settings,
+ExitCode import_snapshot(Input& input, TextSource& source, bool accepts_base,
+                         const migrate::TargetSettings& settings, migrate::SizeGuard& guard,
                          const migrate::Dialogue& dialogue) {
   migrate::Server target = connect_target(
       settings, absl::StrCat("kv-import-", ::getpid(), "-", migrate::wall_ms()), dialogue);
   migrate::Rejections rejections;
-  migrate::Copier copier(target, rejections, dialogue);
+  migrate::Copier copier(target, rejections, dialogue, guard);
   const char* outcome = "nothing is imported: ";
   try {
     std::uint64_t keys = 0;
     if (input.file != nullptr && input.size.has_value()) {
-      keys = check_snapshot(*source.text().rdbuf(), dialogue);
+      SnapshotBytes unchecked(*source.text().rdbuf(), accepts_base);
+      keys = check_snapshot(unchecked, settings.databases, copier, dialogue);
+      stop_at_size_limit(outcome, guard.check_fit());
+      guard.reset();  // The copier counts the keys again.
       auto again = TextSource::open(input.stream->seekg(0), std::nullopt, std::nullopt);
       if (!again.ok()) throw BadInput("the file has changed");
       source = *std::move(again);
     }
+    SnapshotBytes bytes(*source.text().rdbuf(), accepts_base);
     outcome = "the import is incomplete: ";
-    copier.load_snapshot(*source.text().rdbuf(), keys);
-    if (!is_end_of_transfer(*source.text().rdbuf())) throw BadInput(kAfterSnapshot);
+    copier.load_snapshot(bytes, keys);
+    if (!is_end_of_transfer(bytes)) throw BadInput(kAfterSnapshot);
+    stop_at_size_limit(outcome, guard.verify());
   } catch (const BadInput& error) {
     throw migrate::Fatal(kUsage, absl::StrCat(outcome, error.what()));
   } catch (const std::ios::failure& error) {
