@@ -4,8 +4,10 @@ import os
 import random
 import threading
 import time
+from collections.abc import Iterator
+from typing import Any
 
-from servers import until
+from servers import Source, until
 
 DATABASES = (0, 1, 15)
 KINDS = "string counter hash list set zset stream bits hll geo".split()
@@ -147,14 +149,23 @@ class Writer(threading.Thread):
         time.sleep(0.3)  # the short TTLs end
 
 
-def expect_equal(source, cluster):
-    """Returns the number of keys."""
+def key_pages(source: Any, db: int, one_by_one: bool) -> Iterator[tuple[Source, list[bytes]]]:
+    """Yields all keys of a database in small lists, each with the server that has them."""
+    for holder in source.holders(db):
+        cursor = None
+        while cursor != b"0":
+            cursor, keys = holder("SCAN", cursor or 0, "COUNT", 50, db=db)
+            for page in [[key] for key in keys] if one_by_one else [keys]:
+                yield holder, page
+
+
+def expect_equal(source, cluster, one_by_one=False):
+    """Returns the number of keys. If a side is sharded, they must be read `one_by_one`."""
     total, differences = 0, []
     for db in range(16):
-        cursor, seen = None, set()
-        while cursor != b"0":
-            cursor, keys = source("SCAN", cursor or 0, "COUNT", 50, db=db)
-            pages = [side("EVAL", DESCRIBE, len(keys), *keys, int(source.has_field_ttls), db=db) for side in (source, cluster) if keys]
+        seen = set()
+        for holder, keys in key_pages(source, db, one_by_one):
+            pages = [side("EVAL", DESCRIBE, len(keys), *keys, int(holder.has_field_ttls), db=db) for side in (holder, cluster) if keys]
             for key, theirs, ours in zip(keys, *(page.split(b"\n") for page in pages)):
                 seen.add(key)
                 if theirs != ours:

@@ -7,6 +7,7 @@ KV_BIN_DIR names the directory of kv and kvnode. Exit code 4: a server is left o
 import argparse
 import gzip
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -15,7 +16,9 @@ import time
 import traceback
 
 from data import Writer, expect_equal, fill, library
+from redis_cluster import RedisCluster, TaggedWriter
 from servers import PACKAGES, PORTS, Cluster, Lab, Source, install, until
+from slow_link import SlowLink
 
 SWITCH = "clients can switch"
 IN_SYNC = "in sync."
@@ -427,6 +430,216 @@ def many_rejected_keys(lab, kind):
     cluster.kv("migrate", source.url, *ONCE).ends(5, "10 more keys", "start over with --replace")
     source("FLUSHDB", db=17)
     cluster.kv("migrate", source.url, "--replace", *ONCE).ends(0)
+
+
+@test("redis7")
+def size_limits(lab: Lab, kind: str) -> None:
+    """Each way of copying stops at a limit that the source's data fits in, and the size that it names is enough."""
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source("RPUSH app:production:timeline", *range(5000))
+    source("MSET", *range(1000))
+    for policy, flags in ("allkeys-lru", ONCE), ("noeviction", ONCE), ("allkeys-lru", ("--scan",)):
+        cluster("FLUSHDB")
+        cluster("CONFIG SET maxmemory 100kb maxmemory-policy", policy)
+        said = cluster.kv("migrate", source.url, "--replace", *flags).ends(5, "redis0", "100").text()
+        assert SWITCH not in said and IN_SYNC not in said
+        cluster.kv("migrate", source.url, *ONCE).ends(5)
+        cluster("CONFIG SET maxmemory", re.findall(r"--max-size (\w+)", said)[0])
+        cluster.kv("migrate", source.url, "--replace", *flags).ends(0, SWITCH)
+        expect_equal(source, cluster)
+
+
+@test("redis7")
+def eviction_while_following(lab: Lab, kind: str) -> None:
+    source, cluster = Source(lab, kind), Cluster(lab)
+    cluster("CONFIG SET maxmemory 100kb maxmemory-policy allkeys-lru")
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    for i in range(200):
+        source("SET", i, "x" * 1000)
+    assert SWITCH not in tool.signal().ends(5, "--max-size").text()
+    cluster("CONFIG SET maxmemory 1mb")
+    cluster.kv("migrate", source.url, *ONCE).ends(8, "--replace")
+    cluster.kv("migrate", source.url, "--replace").says(IN_SYNC).kill()
+    cluster("CONFIG SET maxmemory 100kb")
+    until(lambda: cluster("DBSIZE") < 200, "evictions between two runs")
+    cluster("CONFIG SET maxmemory 1mb")
+    cluster.kv("migrate", source.url, *ONCE).ends(5)
+
+
+@test("redis8")
+def missing_commands(lab: Lab, kind: str) -> None:
+    source, cluster = Source(lab, kind), Cluster(lab)
+    cluster("SET ours 1", db=5)
+    source.transaction("FLUSHALL; MSET a 3 b 1 lock me; MEMORY STATS; LASTSAVE; OBJECT ENCODING a")
+    tool = cluster.kv("migrate", source.url).says("uses LASTSAVE, which Dunlin lacks (1 call)").says(IN_SYNC)
+    source.transaction("INCREX hits; BITOP DIFF c a b; BITOP AND d a b; DELEX lock IFEQ me")
+    tool.signal().ends(0, "fail in Dunlin: BITOP DIFF, INCREX, LASTSAVE, MEMORY STATS\n")
+    assert cluster("DEL ours", db=5) == 1
+    expect_equal(source, cluster)
+
+
+@test("redis8")
+def distant_source(lab: Lab, kind: str) -> None:
+    """At 40 ms for each round trip, 6,000 new keys a second allow one round trip for 240 keys."""
+    source, cluster, keys = Source(lab, kind), Cluster(lab), 8000
+    link = lab.enter_context(SlowLink(source.port, 0.04))
+    tool = cluster.kv("migrate", f"redis://127.0.0.1:{link.port}").says(IN_SYNC)
+    source.transaction(";".join(f"HINCRBY new:h{i} f 1; INCR new:c{i}; EXPIRE new:c{i} 9000" for i in range(keys // 2)))
+    tool.signal().ends(0)
+    assert 0 < link.round_trips(b"new:") <= keys / 240, link.round_trips(b"new:")
+    expect_equal(source, cluster)
+
+
+@test("redis8", "valkey9")
+def short_lived_fields(lab: Lab, kind: str) -> None:
+    """Counters come and go in a hash, with and without TTLs, and the hash is never copied."""
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source("HSET h late 5 gone 5", *range(2000))
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    for i in range(20):
+        source.transaction(f"HINCRBY h a{i} 1; HDEL h a{i}; HINCRBY h b{i % 7} 1; HEXPIRE h 9000 FIELDS 1 b{i % 7}; HINCRBY h c{i} 1")
+        caught_up(source, cluster)
+    tool.signal(signal.SIGSTOP)
+    source.transaction("HPEXPIRE h 500 FIELDS 2 late gone; HINCRBY h late 1; HINCRBY h gone 1; HEXPIRE h 9000 FIELDS 1 late")
+    source.transaction(";".join(["SET filler " + "x" * 100000, "HINCRBY h late 1"] * 20))  # the repair must wait for its place
+    until(lambda: not source("HEXISTS h gone"), "the TTLs")
+    tool.signal(signal.SIGCONT).signal().ends(0)
+    assert b"cmdstat_dump" not in source("INFO commandstats")
+    expect_equal(source, cluster)
+
+
+@test()
+def output_buffer(lab: Lab, kind: str) -> None:
+    source, cluster = Source(lab, kind, "--repl-backlog-size", "16kb"), Cluster(lab)
+    source("CONFIG SET client-output-buffer-limit", "replica 1mb 0 0")
+    source("SET a 1")
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    if kind != "redis7":  # which does not count overflows
+        source("CLIENT KILL TYPE replica")
+        assert "client-output-buffer-limit" not in tool.says(IN_SYNC, 2).text()
+    tool.signal(signal.SIGSTOP)
+    for _ in range(10):
+        source("SET filler", "x" * 2000000)
+    tool.signal(signal.SIGCONT).ends(8, "client-output-buffer-limit")
+
+
+@test("redis7")
+def chosen_databases(lab: Lab, kind: str) -> None:
+    source, cluster = Source(lab, kind, "--databases", "20"), Cluster(lab)
+    for db in 0, 1, 2, 3, 17:
+        source("SET origin", db, db=db)
+    cluster("SET ours 1")
+    for choice, why in ("17", "0 to 15"), ("1:2,2", "overwrite"), ("x", "0,3:1"):
+        cluster.kv("migrate", source.url, "--databases", choice).ends(2, why)
+    migrate = "migrate", source.url, "--databases", "1:2,2:1,17:4"
+    tool = cluster.kv(*migrate).says("left out by --databases: database 3").says(IN_SYNC)
+    source.transaction("MSET moved 1 stays 1; MOVE moved 1; FLUSHDB; SWAPDB 0 3")
+    source("INCR origin", db=17)
+    source("FLUSHDB", db=2)
+    tool.signal()
+    until(lambda: source("INCR busy") and tool.process.poll() is not None, "the end, despite writes to another database")
+    tool.ends(0, SWITCH)
+    expected = [{b"ours": b"1"}, {}, {b"origin": b"1", b"moved": b"1"}, {}, {b"origin": b"18"}]
+    for flags in ["--compare"], ["--scan", "--replace"]:
+        cluster.kv(*migrate, *flags).ends(0)
+        assert [{key: cluster("GET", key, db=db) for key in cluster("KEYS *", db=db)} for db in range(5)] == expected
+    cluster.kv("migrate", source.url, "--databases", "1:0", "--resume").ends(8, "database 0 of Dunlin is not empty")
+
+
+def sharded_cluster(lab: Lab, layout: str, mode: str) -> Cluster:
+    cluster = Cluster(lab, 3, f'[server]\nredis_mode = "{mode}"')
+    cluster.kv("bucket", "create", "redis0", "--policy", "redis", layout).ends(0)
+    for db in range(16):
+        cluster.clients[db] = cluster.whole_database(db)
+    return cluster
+
+
+@test("redis7")
+def sharded_targets(lab: Lab, kind: str) -> None:
+    for layout, mode in ("--slots", "cluster"), ("--slots", "standalone"), ("--sharded", "cluster"), ("--sharded", "replicated"):
+        with tempfile.TemporaryDirectory() as folder, Lab(folder, lab.patience) as own:
+            source, cluster = Source(own, kind), sharded_cluster(own, layout, mode)
+            fill(source, FEW)
+            cluster("MSET", *range(200))
+            with Writer(source, FEW, options.rate) as writer:
+                tool = cluster.kv("migrate", source.url, "--replace").says(IN_SYNC)
+                writer.write_more(1000)
+            tool.signal().ends(0, SWITCH)
+            expect_equal(source, cluster, one_by_one=True)
+            cluster("FLUSHDB")
+            source("SAVE")
+            cluster.kv("import", source.file).ends(0)
+            cluster.kv("migrate", source.url, "--compare").ends(0)
+
+
+@test()
+def cluster_source(lab: Lab, kind: str) -> None:
+    """Three shards under writes. The tool is killed, one shard drops it, and another is flushed."""
+    source, cluster = RedisCluster(lab, kind), sharded_cluster(lab, "--slots", "cluster")
+    source.masters[1]("FUNCTION LOAD", library("one", 1))
+    with TaggedWriter(source, options.rate) as writer:
+        writer.write_more(1000)
+        tool = cluster.kv("migrate", source.url).says("3 shards").says(IN_SYNC)
+        writer.write_more()
+        tool.kill()
+        writer.write_more(200)
+        tool = cluster.kv("migrate", source.url).says("resuming", 3).says(IN_SYNC)
+        source.masters[2]("CLIENT KILL TYPE replica")
+        tool.says(IN_SYNC, 2)
+        source.masters[1]("FLUSHALL")
+        writer.write_more()
+    tool.signal().ends(0, SWITCH)
+    assert [master.number("sync_full") for master in source.masters] == [1, 1, 1]
+    expect_equal(source, cluster, one_by_one=True)
+    assert cluster("FCALL one 0") == 1
+    cluster("MSET", *range(20))
+    cluster.kv("migrate", source.url, "--compare").ends(8, ": 10 different")
+    cluster.kv("migrate", source.url, "--scan", "--replace").ends(0)
+    expect_equal(source, cluster, one_by_one=True)
+
+
+@test("redis7")
+def cluster_failover(lab: Lab, kind: str) -> None:
+    """The first shard fails over while the last one delays its snapshot. Only the first is copied again."""
+    source, cluster = RedisCluster(lab, kind), Cluster(lab)
+    replica = source.add_replica(source.masters[0])
+    for i in range(100):
+        source.master_of(str(i))("SET", i, i)
+    source.masters[2]("CONFIG SET repl-diskless-sync-delay 9000")
+    tool = cluster.kv("migrate", replica.url).says("the snapshot is stored", 2)
+    replica("CLUSTER FAILOVER")
+    until(lambda: source.masters[0]("ROLE")[0] == b"slave", "the failover")
+    source.masters[0] = replica
+    replica("DEL", replica("RANDOMKEY"))
+    source.masters[2]("CONFIG SET repl-diskless-sync-delay 0")
+    tool.says(IN_SYNC).signal().ends(0)
+    assert source.masters[1].number("sync_full") == 1
+    expect_equal(source, cluster, one_by_one=True)
+
+
+@test("redis7")
+def cluster_changes(lab: Lab, kind: str) -> None:
+    source, cluster = RedisCluster(lab, kind), Cluster(lab)
+    first, last = source.master_of("b"), source.master_of("a")
+    first("SET b 1")
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC).signal()
+    until(lambda: last("INCR a") and tool.process.poll() is not None, "the end")
+    tool.ends(-signal.SIGINT, "do not switch")
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    slot = first("CLUSTER KEYSLOT b")
+    last("CLUSTER SETSLOT", slot, "IMPORTING", first("CLUSTER MYID"))
+    first("CLUSTER SETSLOT", slot, "MIGRATING", last("CLUSTER MYID"))
+    first("MIGRATE 127.0.0.1", last.port, "b", 0, 60000)
+    tool.ends(8, "slots of the source")
+    cluster.kv("migrate", source.url, "--replace").ends(8, "slots of the source")
+    for master in reversed(source.masters):
+        master("CLUSTER SETSLOT", slot, "NODE", last("CLUSTER MYID"))
+    cluster.kv("migrate", source.url).ends(8, "have moved since", "--replace")
+    cluster.kv("migrate", source.url, "--replace", *ONCE).ends(0)
+    assert cluster("MGET a b") == [last("GET a"), b"1"]
+    first("FUNCTION LOAD", library("both", 0))
+    last("FUNCTION LOAD", library("both", 1))
+    cluster.kv("migrate", source.url, "--resume", *ONCE).ends(5, "differs between the shards")
 
 
 def main():

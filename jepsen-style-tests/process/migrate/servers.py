@@ -67,6 +67,10 @@ class Source(Side):
         lab.start("source", [*usual.split(), "--save", "", "--dbfilename", self.file.name, *settings], executable=install(kind))
         until(lambda: self.answers("PING"), kind)
 
+    def holders(self, db: int) -> list["Source"]:
+        """Returns the servers that have the keys of a database."""
+        return [self]
+
 
 class Cluster(Side):
     """Its client talks to the last node, and kv migrate first to the first."""
@@ -74,6 +78,14 @@ class Cluster(Side):
     def __init__(self, lab, size=1, settings=""):
         self.lab, self.nodes = lab, lab.enter_context(Nodes(size, f"replicas = {min(size, 3)}\n{settings}"))
         super().__init__(self.nodes.ports[self.nodes.ids[-1]]["redis"])
+
+    def whole_database(self, db: int) -> redis.Redis:
+        """Returns a client that sees all keys of the database, even in cluster mode."""
+        client = redis.Redis("127.0.0.1", self.port, socket_timeout=180)
+        client.response_callbacks.clear()
+        client.execute_command("CLIENT MODE STANDALONE")
+        client.execute_command("SELECT", db)
+        return client
 
     def kv(self, *arguments, **options):
         """Starts kv in the background."""

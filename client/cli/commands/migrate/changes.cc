@@ -119,6 +119,17 @@ std::vector<Change> changes_of(std::uint64_t database, const Words& command) {
   return changes;
 }
 
+std::size_t weight_of(const Change& change) {
+  std::size_t bytes = sizeof change + change.key.name.size();
+  for (const std::string& word : change.command) bytes += sizeof word + word.size();
+  return bytes;
+}
+
+bool sets_ttl(const Words& command) {
+  static const auto kWithTtl = name_set("EXPIRE EXPIREAT PEXPIRE PEXPIREAT PSETEX SETEX");
+  return command[0] == "SET" ? command.size() > 3 : kWithTtl.contains(command[0]);
+}
+
 Change pop_of(const Change& move) {
   const bool is_left = move.command.size() == 5 && absl::EqualsIgnoreCase(move.command[3], "LEFT");
   return {.kind = Change::Kind::kModify,

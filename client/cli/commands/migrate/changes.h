@@ -18,10 +18,17 @@ struct Change {
   Words fields{};               // of a hash, whose earlier values or TTLs matter
   std::optional<KeyId> from{};  // the list that LMOVE takes from
   std::int64_t offset = 0;      // of the command's end
+  bool is_repair = false;       // made by kv, and not by a client of the source
 };
 
 // The name is in capitals. Empty: the command is not known here.
 std::vector<Change> changes_of(std::uint64_t database, const Words& command);
+
+// About the bytes of memory that it takes.
+std::size_t weight_of(const Change& change);
+
+// Whether the command can give its key a TTL.
+bool sets_ttl(const Words& command);
 
 // What a change with `from` does to that list.
 Change pop_of(const Change& move);

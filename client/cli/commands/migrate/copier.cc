@@ -37,13 +37,19 @@ bool has_oversized_element(const rdb::Value& value) {
 
 }  // namespace
 
+std::string Copier::bucket_of(std::uint64_t database) const {
+  return bucket_of_database(*target_.databases().target_of(database));
+}
+
 void Copier::conclude(const KeyId& key, const std::string& error) {
   if (error.empty()) {
     ++stored_;
     rejections_.keys.erase(key);
     return;
   }
-  if (claim_ != nullptr && key.database < kDatabases) target_.ask({"DEL", key.name}, key.database);
+  if (error.starts_with("OOM")) return guard_.note_full(bucket_of(key.database));
+  if (claim_ != nullptr && target_.can_store(key.database))
+    target_.ask({"DEL", key.name}, key.database);
   if (rejections_.keys.contains(key)) return;
   dialogue_.say(absl::StrCat("not stored: ", describe(key), ": ", error));
   if (rejections_.keys.size() < kMostListed && key.name.size() + error.size() <= kLongestListed)
@@ -57,11 +63,23 @@ void Copier::reject_other(const std::string& what, const std::string& why) {
     dialogue_.say(absl::StrCat("not stored: ", what, ": ", why));
 }
 
+void Copier::count(const KeyCopy& copy) {
+  if (copy.value.has_value() && target_.can_store(copy.key.database))
+    guard_.count(bucket_of(copy.key.database), copy.key.name,
+                 limited_size(copy.key.name, *copy.value));
+}
+
 void Copier::add(const KeyCopy& copy) {
+  if (!target_.is_chosen(copy.key.database)) return;
   const bool exists = copy.value.has_value() || !copy.error.empty();
-  if (copy.key.database >= kDatabases)
-    return conclude(copy.key, exists ? "Dunlin has the databases 0 to 15" : "");
+  if (!target_.can_store(copy.key.database))
+    return conclude(
+        copy.key,
+        exists ? "Dunlin has the databases 0 to 15; --databases gives this one another number"
+               : "");
   if (claim_ != nullptr) claim_(copy.key.database);
+  guard_.watch(bucket_of(copy.key.database));
+  if (guard_.has_failed()) return;
   if (!copy.error.empty()) return conclude(copy.key, copy.error);
   if (exists && copy.value->type == rdb::Type::kUnsupported)
     return conclude(copy.key, "Dunlin does not store " + copy.value->unsupported);
@@ -121,8 +139,8 @@ void Copier::load_library(const std::string& code) {
   loaded_libraries_.insert(reply.text);
 }
 
-void Copier::mirror_libraries(Server& source, std::set<std::string>& copied) {
-  const auto wanted = source.libraries();
+void Copier::mirror_libraries(const std::optional<std::map<std::string, std::string>>& wanted,
+                              std::set<std::string>& copied) {
   if (!wanted.has_value())
     return reject_other(absl::StrCat(kLibraryPrefix, "changes"),
                         "the source must allow FUNCTION LIST");
@@ -138,7 +156,8 @@ void Copier::mirror_libraries(Server& source, std::set<std::string>& copied) {
   }
 }
 
-std::uint64_t Copier::load_snapshot(std::streambuf& bytes, std::uint64_t expected_keys) {
+std::uint64_t Copier::load_snapshot(std::streambuf& bytes, std::uint64_t expected_keys,
+                                    const KeyFilter& is_wanted) {
   const Clock::time_point began = Clock::now();
   rdb::Snapshot snapshot(bytes, kMostKeyMemory);
   std::uint64_t keys = 0;
@@ -149,11 +168,14 @@ std::uint64_t Copier::load_snapshot(std::streambuf& bytes, std::uint64_t expecte
     if (record->kind == rdb::Record::Kind::kModuleData)
       dialogue_.say("left out: settings and indexes of the module type " + record->text);
     if (record->kind != rdb::Record::Kind::kKey) continue;
+    if (!target_.is_chosen(record->database)) continue;
+    if (is_wanted != nullptr && !is_wanted(record->text)) continue;
     ++keys;
     if (record->expires_ms != 0 && record->expires_ms < wall_ms()) continue;
-    add({{record->database, std::move(record->text)},
-         std::move(record->value),
-         record->expires_ms});
+    const KeyCopy copy{
+        {record->database, std::move(record->text)}, std::move(record->value), record->expires_ms};
+    count(copy);
+    add(copy);
     if (batch_.size() > 1) continue;
     const auto elapsed =
         std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began);

@@ -1,4 +1,4 @@
-// The two ways in which a step of a migration fails.
+// The ways in which a step of a migration fails.
 #pragma once
 
 #include <stdexcept>
@@ -10,6 +10,11 @@ namespace kv::cli::migrate {
 // A new connection may help. The outcome of commands in flight is unknown.
 struct Broken : std::runtime_error {
   using std::runtime_error::runtime_error;
+};
+
+// The source has closed the connection on which it sends its writes.
+struct Disconnected : Broken {
+  using Broken::Broken;
 };
 
 // Ends the command.

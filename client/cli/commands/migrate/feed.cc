@@ -32,13 +32,17 @@ Feed::Feed(std::unique_ptr<Link> link, const Dialogue& dialogue)
   if (file_ < 0) throw spool_failure(errno);
   ::unlink(path.c_str());
   thread_ = std::thread([this] {
+    std::exception_ptr failure;
     try {
-      receive();
+      if (!receive()) failure = std::make_exception_ptr(Broken("it has been silent for a minute"));
+    } catch (const Broken& error) {
+      failure = std::make_exception_ptr(Disconnected(error.what()));
     } catch (const std::exception&) {
-      const std::lock_guard lock(mutex_);
-      failure_ = std::current_exception();
-      arrived_.notify_one();
+      failure = std::current_exception();
     }
+    const std::lock_guard lock(mutex_);
+    failure_ = failure;
+    arrived_.notify_one();
   });
 }
 
@@ -48,7 +52,7 @@ Feed::~Feed() {
   ::close(file_);
 }
 
-void Feed::receive() {
+bool Feed::receive() {
   Clock::time_point heard = Clock::now();
   Clock::time_point told = heard;
   while (!is_stopping_) {
@@ -68,9 +72,10 @@ void Feed::receive() {
       written_ += size;
       arrived_.notify_one();
     } else if (Clock::now() - heard > kLongestSilence) {
-      throw Broken("it has been silent for a minute");
+      return false;
     }
   }
+  return true;
 }
 
 bool Feed::wait_for_bytes(std::chrono::milliseconds most) {

@@ -2,6 +2,7 @@
 // come, because Redis disconnects a replica that reads slowly.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <exception>
@@ -18,9 +19,11 @@ class Feed : public PieceBuffer {
 
   // True also after a failure: reading throws it, once all earlier bytes are read.
   bool wait_for_bytes(std::chrono::milliseconds most);
+  // The number of bytes that have arrived and are not read yet.
+  std::int64_t unread() { return std::max<std::int64_t>(in_avail(), 0) + written_ - read_; }
 
  private:
-  void receive();
+  bool receive();  // returns false if the source has fallen silent
   std::string next_piece() override;
 
   const std::unique_ptr<Link> link_;  // the thread's

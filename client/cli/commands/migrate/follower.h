@@ -1,4 +1,4 @@
-// Follows the source as its replica: the snapshot, then the stream of writes, across breaks.
+// Follows each shard of the source as its replica: the snapshot, then the stream of writes, across breaks.
 #pragma once
 
 #include "client/cli/commands/migrate/migration.h"

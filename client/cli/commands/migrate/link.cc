@@ -63,7 +63,9 @@ absl::StatusOr<Endpoint> parse_url(const std::string& url) {
   }
   absl::ConsumeSuffix(&rest, "/");
   if (rest.find_first_of("/?") != rest.npos)
-    return absl::InvalidArgumentError("all databases are copied; leave out what follows the port");
+    return absl::InvalidArgumentError(
+        "leave out what follows the port: all databases are copied, unless --databases chooses "
+        "some");
   endpoint.address = std::string(rest);
   if (rest.find(':') == rest.npos || rest.back() == ']') endpoint.address += ":6379";
   const std::size_t colon = endpoint.address.rfind(':');

@@ -40,8 +40,8 @@ class Migrate : public ClientCommand {
       return bad("--resume follows the source again; leave out --compare, --replace and --scan");
     if (options.bucket.starts_with("redis"))
       return bad(
-          "each database keeps its number. --bucket only holds the checkpoint, and cannot be a "
-          "Redis database");
+          "--bucket only holds the checkpoint, and cannot be a Redis database. To give a database "
+          "another number, use --databases FROM:TO");
     if (login_.certificate_file.empty() != login_.key_file.empty())
       return bad("--source-tls-certificate and --source-tls-key go together");
     if (!parsed->is_tls && !(login_.authority_file.empty() && login_.key_file.empty()))
@@ -63,13 +63,18 @@ class Migrate : public ClientCommand {
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     const auto work = [&](const migrate::TargetSettings& nodes, const migrate::Dialogue& dialogue) {
       foreign_code(0);  // advice about --endpoints and --user would mislead from here on
-      migrate::Server source = connect_source(source_, dialogue);
+      migrate::Source source(source_, nodes.databases, dialogue);
       migrate::Server target = connect_target(nodes, compare_ ? "" : "kv-migrate", dialogue);
       migrate::Checkpoint earlier;
       target.retry([&] { earlier = load(options, client); });
-      if (compare_) return conclude(compare(source, target, earlier.databases, dialogue), dialogue);
+      if (compare_) {
+        if (earlier.database_map != nodes.databases.text()) earlier.databases.clear();
+        for (const auto& each : nodes.databases.named()) earlier.databases.insert(each.first);
+        return conclude(compare(source, target, earlier.databases, dialogue), dialogue);
+      }
+      migrate::SizeGuard guard(client, options.timeout);
       migrate::Migration migration(
-          source, target, dialogue, settings_, std::move(earlier),
+          source, target, guard, dialogue, settings_, std::move(earlier),
           [&] { return load(options, client); },
           [&](const std::string& bytes) { store(options, client, bytes); });
       migration.run();
@@ -144,7 +149,9 @@ CommandEntry migrate_command() {
   constexpr const char* kHelp = R"help(
 Follows a running Redis or Valkey as a replica does: first its snapshot, then
 its writes. It copies all databases, with TTLs and function libraries. The
-databases that the source uses must be empty in Dunlin.
+databases that the source uses must be empty in Dunlin. For a Redis Cluster,
+name any of its nodes. kv warns of commands that the source's clients have used
+and that Dunlin lacks.
 
 To switch, wait for "in sync", stop the writers of the source, and press Ctrl-C.
 kv applies the last writes, and says "clients can switch". Let no client write
@@ -155,13 +162,14 @@ After a break, run the same command again: it resumes from a checkpoint in
 pass that finds no difference. docs/migrate.md has the details.
 
 Exit code 0: clients can switch, or --compare found no difference; 5: some keys
-cannot be stored, and each is named; 8: --compare found differences, or the
-migration needs --replace or --resume.
+cannot be stored, and each is named, or a database's size limit is too small;
+8: --compare found differences, or the migration needs --replace or --resume.
 
 Examples
   kv migrate redis://10.0.0.5
   kv migrate redis://10.0.0.5 --until-idle 10s
   kv migrate redis://10.0.0.5 --compare
+  kv migrate redis://10.0.0.5 --databases 0,3:1
   kv migrate rediss://ada@cache.example.com:6380 --source-password-file secret
 )help";
   return {"migrate", "Copy and follow a running Redis or Valkey", kHelp, make_command<Migrate>};

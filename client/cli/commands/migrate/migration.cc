@@ -5,25 +5,32 @@
 #include <random>
 #include "client/cli/commands/migrate/follower.h"
 #include "client/cli/commands/migrate/scanner.h"
+#include "client/cli/text/human.h"
 
 namespace kv::cli::migrate {
 
-Migration::Migration(Server& from, Server& to, const Dialogue& person, MigrationSettings given,
-                     Checkpoint earlier, Load load, Store store)
+Migration::Migration(Source& from, Server& to, SizeGuard& guard, const Dialogue& person,
+                     MigrationSettings given, Checkpoint earlier, Load load, Store store)
     : source(from),
       target(to),
       dialogue(person),
       settings(given),
       state(std::move(earlier)),
-      copier(to, state.rejections, person, [this](std::uint64_t database) { claim(database); }),
+      copier(to, state.rejections, person, guard,
+             [this](std::uint64_t database) { claim(database); }),
+      missing(from, to, person),
+      guard_(guard),
       load_(std::move(load)),
       store_(std::move(store)),
       stored_writer_(state.writer) {
   state.writer = absl::StrCat(wall_ms(), "-", std::random_device()());
 }
 
-void Migration::run() {
-  target.on_reconnect([this](Link&) { check_is_only_writer(); });
+void Migration::adopt_checkpoint() {
+  // With another map, the earlier run has claimed other databases of Dunlin.
+  if (state.database_map != target.databases().text()) state.databases.clear();
+  state.database_map = target.databases().text();
+  guard_.resume(state.size_guard);
   if (settings.replace || holds_nothing()) forget_earlier_run();
   if (state.is_finished && !settings.resume)
     throw Fatal(
@@ -31,12 +38,37 @@ void Migration::run() {
         "this migration has finished, and clients may have switched. If nothing has changed in "
         "Dunlin since, add --resume; --replace deletes its keys and starts over");
   state.is_finished = false;
-  if (!state.scanned.empty()) forbid_source_restart();
+  std::set<std::string> ids;
+  for (const Shard& shard : source.shards()) ids.insert(shard.id());
+  if (std::erase_if(state.shards, [&](const auto& each) { return !ids.contains(each.first); }) > 0)
+    start_over("slots of the source have moved since the earlier run");
+  const auto was_scanned = [](const auto& each) { return !each.second.scanned.empty(); };
+  if (std::any_of(state.shards.begin(), state.shards.end(), was_scanned)) forbid_source_restart();
+}
+
+void Migration::report_choice() {
+  for (const auto& [database, keys] : source.all_key_counts())
+    if (!target.is_chosen(database))
+      dialogue.say(absl::StrCat("left out by --databases: database ", database, ", with ",
+                                with_commas(keys), " keys"));
+  const auto used = source.key_counts();
+  for (const auto& each : target.databases().named())
+    if (!used.contains(each.first))
+      dialogue.say(absl::StrCat("database ", each.first, " has no keys at the source"));
+}
+
+void Migration::run() {
+  target.on_reconnect([this](Link&) { check_is_only_writer(); });
+  adopt_checkpoint();
+  report_choice();
+  missing.check_statistics();
   if (settings.scan || !follow(*this)) copy_by_scanning(*this);
-  if (info_field(source.ask({"INFO", "replication"}).text, "master_link_status") == "down")
-    throw Fatal(kUnreachable,
-                "the source is a replica that has lost its primary and may lack writes, so do not "
-                "switch yet. Run it again when the replica has caught up");
+  source.check_is_current();
+  for (const std::string& name : source.disputed_libraries())
+    copier.reject_other("function library " + name,
+                        "its code differs between the shards; load one version on all");
+  missing.summarize();
+  verify_size();
   state.is_finished = true;
   save();
 }
@@ -49,10 +81,9 @@ void Migration::forget_earlier_run() {
                                 " is now empty at the source, and keeps its keys in Dunlin. If "
                                 "they are from the earlier copy, delete them with FLUSHDB"));
   state.databases.clear();
-  state.position = {};
+  state.shards.clear();
   state.was_in_sync = false;
   state.is_finished = false;
-  state.scanned.clear();
 }
 
 void Migration::check_is_only_writer() {
@@ -62,17 +93,20 @@ void Migration::check_is_only_writer() {
 }
 
 void Migration::forbid_source_restart() {
-  const auto check = [this](const Reply& info) {
-    if (info.is_error()) throw Broken(info.text);
-    const std::string id = info_field(info.text, "run_id");
-    if (state.scanned.empty()) state.scanned = id;
-    if (id != state.scanned)
-      throw Fatal(kCondition,
-                  "the source has restarted or failed over, and may have lost keys that Dunlin "
-                  "has. If its data is complete, run it again with --replace");
-  };
-  check(source.require({"INFO", "server"}));
-  source.on_reconnect([check](Link& link) { check(link.ask({"INFO", "server"})); });
+  for (Shard& shard : source.shards()) {
+    const auto check = [this, &shard](const Reply& info) {
+      std::string& scanned = progress(shard).scanned;
+      if (info.is_error()) throw Broken(info.text);
+      const std::string id = info_field(info.text, "run_id");
+      if (scanned.empty()) scanned = id;
+      if (id != scanned)
+        throw Fatal(kCondition,
+                    "the source has restarted or failed over, and may have lost keys that Dunlin "
+                    "has. If its data is complete, run it again with --replace");
+    };
+    check(shard.server().require({"INFO", "server"}));
+    shard.server().on_reconnect([check](Link& link) { check(link.ask({"INFO", "server"})); });
+  }
 }
 
 void Migration::claim_libraries() {
@@ -92,7 +126,7 @@ void Migration::claim_libraries() {
 
 void Migration::mirror_libraries() {
   claim_libraries();
-  copier.mirror_libraries(source, state.libraries);
+  copier.mirror_libraries(source.libraries(), state.libraries);
 }
 
 bool Migration::holds_nothing() {
@@ -105,51 +139,103 @@ void Migration::check_is_free(std::uint64_t database) {
   throw Fatal(
       kCondition,
       absl::StrCat(
-          "database ", database,
+          "database ", *target.databases().target_of(database),
           " of Dunlin is not empty, and the source uses it too. --replace deletes its keys"));
 }
 
-void Migration::start_over(const std::string& why) {
+void Migration::forbid_new_copy_after_sync(const std::string& why) const {
   if (state.was_in_sync)
     throw Fatal(kCondition,
                 absl::StrCat(why,
                              ". A new copy would delete what clients have written to Dunlin since "
                              "it was in sync. If none has switched, add --replace"));
+}
+
+bool Migration::has_other_snapshots(const Shard& shard) const {
+  return std::any_of(state.shards.begin(), state.shards.end(), [&](const auto& each) {
+    return each.first != shard.id() && !each.second.position.history.empty();
+  });
+}
+
+void Migration::start_over(const std::string& why) {
+  forbid_new_copy_after_sync(why);
   claim_databases();
   claim_libraries();
-  state.position = {};
+  for (auto& each : state.shards) each.second.position = {};
   state.rejections = {};
+  guard_.reset();
+}
+
+void Migration::start_over(const Shard& shard, const std::string& why) {
+  if (!has_other_snapshots(shard)) return start_over(why);
+  forbid_new_copy_after_sync(why);
+  claim_libraries();
+  progress(shard).position = {};
+  std::erase_if(state.rejections.keys,
+                [&](const auto& each) { return shard.owns(each.first.name); });
 }
 
 void Migration::claim_databases() {
   for (const auto& [database, keys] : source.key_counts()) {
-    if (database >= kDatabases) continue;
+    if (!target.can_store(database)) continue;
     check_is_free(database);
     state.databases.insert(database);
   }
 }
 
 void Migration::claim(std::uint64_t database) {
-  if (database >= kDatabases || state.databases.contains(database)) return;
+  if (!target.can_store(database)) return;
+  guard_.watch(bucket_of_database(*target.databases().target_of(database)));
+  if (state.databases.contains(database)) return;
   check_is_free(database);
   if (settings.replace) target.require({"FLUSHDB"}, database);
   state.databases.insert(database);
   save();
 }
 
-void Migration::flush_databases() {
-  for (const std::uint64_t database : state.databases) target.require({"FLUSHDB"}, database);
+void Migration::clear(const Shard& shard, std::uint64_t database) {
+  if (!state.databases.contains(database)) return;
+  if (!has_other_snapshots(shard)) {
+    target.require({"FLUSHDB"}, database);
+    return;
+  }
+  target.scan(database, [&](const Words& page) {
+    Words command = shard.own_keys(page);
+    if (command.empty()) return;
+    command.insert(command.begin(), "DEL");
+    target.require(command, database);
+  });
+}
+
+void Migration::clear_for_snapshot(const Shard& shard) {
+  const bool is_first = !has_other_snapshots(shard);
+  if (is_first || !cleared_.contains(shard.id()))
+    for (const std::uint64_t database : state.databases) clear(shard, database);
+  if (is_first)
+    for (const Shard& each : source.shards()) cleared_.insert(each.id());
+  cleared_.erase(shard.id());
+}
+
+void Migration::verify_size() {
+  const std::optional<Fatal> error = guard_.verify();
+  if (!error.has_value()) return;
+  for (auto& each : state.shards) each.second.position = {};
+  save();
+  throw Fatal(error->code,
+              absl::StrCat(error->what(), ". Do not switch; run kv migrate again with --replace"));
 }
 
 void Migration::mark_in_sync() {
+  verify_size();
   state.was_in_sync = true;
   settings.replace = false;
   save();
 }
 
 void Migration::save() {
+  state.size_guard = guard_.state();
   target.retry([this] {
-    target.run_once(0, {{"PING"}});  // the connection's name is the lock
+    target.run_once(kAnyDatabase, {{"PING"}});  // the connection's name is the lock
     check_is_only_writer();
     store_(encode(state));
   });

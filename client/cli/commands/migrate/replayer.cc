@@ -9,7 +9,9 @@ namespace {
 constexpr std::int64_t kNoTtl = -1;  // as PTTL and HPTTL answer
 constexpr std::int64_t kMostSkewMs = 1000;
 constexpr std::size_t kMostAhead = 500'000;
-constexpr std::size_t kCopiedAtOnce = 100;
+constexpr std::size_t kReadAtOnce = 2000;  // keys or fields
+constexpr std::size_t kReplayedWeight = 160 << 10;
+constexpr std::size_t kHeaviestReplayed = 4 << 20;
 
 Words ttls_of_fields(const std::string& key, const Words& fields) {
   Words words{"HPTTL", key, "FIELDS", absl::StrCat(fields.size())};
@@ -19,12 +21,6 @@ Words ttls_of_fields(const std::string& key, const Words& fields) {
 
 bool outlives(const Reply& ttl, std::int64_t ms) { return ttl.number == kNoTtl || ttl.number > ms; }
 
-bool is_too_large(const Words& command) {
-  std::size_t bytes = 0;
-  for (const std::string& word : command) bytes += sizeof word + word.size();
-  return bytes > 4 << 20;
-}
-
 }  // namespace
 
 bool Replayer::is_skipped(const KeyId& key, std::int64_t offset) const {
@@ -33,7 +29,7 @@ bool Replayer::is_skipped(const KeyId& key, std::int64_t offset) const {
 }
 
 bool Replayer::can_replay(const KeyId& key, std::int64_t offset) const {
-  return offset > uncertain_.offset && key.database < kDatabases && !stale_.contains(key) &&
+  return offset > uncertain_.offset && target_.can_store(key.database) && !stale_.contains(key) &&
          !is_skipped(key, offset);
 }
 
@@ -41,26 +37,62 @@ void Replayer::note_write(std::int64_t offset) { last_write_ = std::max(last_wri
 
 void Replayer::choose(Change change, std::vector<Change>& replayed) {
   bool is_replayed = change.kind != Change::Kind::kCopy && can_replay(change.key, change.offset) &&
-                     !is_too_large(change.command);
+                     weight_of(change) <= kHeaviestReplayed;
   if (change.from.has_value() && !(is_replayed && can_replay(*change.from, change.offset))) {
     choose(pop_of(change), replayed);
     is_replayed = false;
   }
   // Only a replay tells an expiry from a delete.
-  if (change.kind != Change::Kind::kRemove || !is_replayed) note_write(change.offset);
-  if (!change.fields.empty() && !source_.knows("HPTTL")) change.fields.clear();
+  if (!change.is_repair && (change.kind != Change::Kind::kRemove || !is_replayed))
+    note_write(change.offset);
+  if (!change.fields.empty() && !source_.server().knows("HPTTL")) change.fields.clear();
   if (is_replayed)
     replayed.push_back(std::move(change));
   else if (!is_skipped(change.key, change.offset))
     stale_.insert(change.key);
 }
 
-// A replica of Redis lets no key expire by itself, but Dunlin does. So each write follows a question
-// for its key: one that is absent may be new, or may have expired too early.
-void Replayer::replay(std::uint64_t database, const std::vector<Change>& changes) {
+// A replica of Redis lets no key expire by itself, but Dunlin does. So a key that is absent may be
+// new, or may have expired too early, and is copied instead of being modified. Returns the keys that
+// have no TTL.
+std::set<std::string> Replayer::look_up_keys(std::uint64_t database,
+                                             const std::vector<Change>& changes) {
+  std::set<std::string_view> seen;
+  std::vector<Words> questions;
+  for (const Change& change : changes)
+    if (can_replay(change.key, change.offset) && seen.insert(change.key.name).second &&
+        change.kind == Change::Kind::kModify)
+      questions.push_back({"PTTL", change.key.name});
+  const std::vector<Reply> ttls = target_.run(database, questions);
+  std::set<std::string> without_ttl;
+  for (std::size_t i = 0; i < ttls.size(); ++i) {
+    if (ttls[i].number == kNoTtl) without_ttl.insert(questions[i][1]);
+    if (!outlives(ttls[i], 0)) stale_.insert({database, questions[i][1]});
+  }
+  return without_ttl;
+}
+
+void Replayer::note_rejection(const Change& change, const std::string& error) {
+  // The copy of the key reports a full database.
+  const bool is_of_command = !change.is_repair && !error.starts_with("OOM");
+  if (stale_.insert(change.key).second && is_of_command && warned_.insert(change.command[0]).second)
+    dialogue_.say(absl::StrCat("Dunlin rejects a client's ", change.command[0], " on ",
+                               describe(change.key), " (", error,
+                               "); such keys are copied instead"));
+  if (change.from.has_value()) stale_.insert(*change.from);
+}
+
+// A key or field that may have a TTL can expire at any moment, so a question precedes each write.
+void Replayer::replay(std::uint64_t database, const std::vector<Change>& changes,
+                      std::set<std::string> without_ttl) {
   std::vector<Words> commands;
+  std::vector<bool> asks_ttl;
   for (const Change& change : changes) {
-    if (change.kind != Change::Kind::kOverwrite) commands.push_back({"PTTL", change.key.name});
+    // A hash vanishes with its last field, and could then not be given a TTL.
+    if (sets_ttl(change.command)) without_ttl.erase(change.key.name);
+    asks_ttl.push_back(change.kind != Change::Kind::kOverwrite &&
+                       !without_ttl.contains(change.key.name));
+    if (asks_ttl.back()) commands.push_back({"PTTL", change.key.name});
     if (change.from.has_value()) commands.push_back({"PTTL", change.from->name});
     if (!change.fields.empty()) commands.push_back(ttls_of_fields(change.key.name, change.fields));
     commands.push_back(change.command);
@@ -68,72 +100,51 @@ void Replayer::replay(std::uint64_t database, const std::vector<Change>& changes
   const Clock::time_point began = Clock::now();
   const std::vector<Reply> replies = target_.run_once(database, commands);
   const std::int64_t took_ms = (Clock::now() - began) / std::chrono::milliseconds(1) + 1;
-  std::vector<Words> questions;
+  const Reply no_ttl{.number = kNoTtl};
   const Reply* next = replies.data();
-  for (const Change& change : changes) {
-    const Reply* ttl = change.kind == Change::Kind::kOverwrite ? nullptr : next++;
-    if (change.kind == Change::Kind::kModify && !outlives(*ttl, took_ms)) stale_.insert(change.key);
+  for (std::size_t at = 0; at < changes.size(); ++at) {
+    const Change& change = changes[at];
+    const Reply& ttl = asks_ttl[at] ? *next++ : no_ttl;
+    if (change.kind == Change::Kind::kModify && !outlives(ttl, took_ms)) stale_.insert(change.key);
     if (change.from.has_value() && !outlives(*next++, took_ms)) stale_.insert(*change.from);
     if (!change.fields.empty()) {
       const std::vector<Reply>& ttls = (next++)->items;
-      Words absent;
-      for (std::size_t i = 0; i < change.fields.size(); ++i)
-        if (i >= ttls.size() || !outlives(ttls[i], took_ms)) absent.push_back(change.fields[i]);
-      // With FXX, one absent field keeps the others from being written.
-      if (!absent.empty() && change.command[0] == "HSETEX" && next->number != 1)
-        stale_.insert(change.key);
-      if (!absent.empty()) questions.push_back(ttls_of_fields(change.key.name, absent));
+      for (std::size_t i = 0; i < change.fields.size(); ++i) {
+        if (i < ttls.size() && outlives(ttls[i], took_ms)) continue;
+        repairs_.suspect(change.key, change.fields[i]);
+        // With FXX, one absent field keeps the others from being written.
+        if (change.command[0] == "HSETEX" && next->number != 1) stale_.insert(change.key);
+      }
     }
     const Reply& result = *next++;
-    if (change.kind == Change::Kind::kRemove && result.number > 0 && outlives(*ttl, kMostSkewMs))
+    if (change.kind == Change::Kind::kRemove && !change.is_repair && result.number > 0 &&
+        outlives(ttl, kMostSkewMs))
       note_write(change.offset);
-    if (result.is_error()) {
-      if (stale_.insert(change.key).second && warned_.insert(change.command[0]).second)
-        dialogue_.say(absl::StrCat("Dunlin rejects a client's ", change.command[0], " on ",
-                                   describe(change.key), " (", result.text,
-                                   "); such keys are copied instead"));
-      if (change.from.has_value()) stale_.insert(*change.from);
-    }
+    if (result.is_error()) note_rejection(change, result.text);
     if (change.from.has_value() && stale_.contains(*change.from)) stale_.insert(change.key);
   }
-  check_fields(database, questions);
-}
-
-// An absent field that has no TTL at the source is new, or a later write will replace it.
-void Replayer::check_fields(std::uint64_t database, const std::vector<Words>& questions) {
-  const std::vector<Reply> replies = source_.run(database, questions);
-  const auto has_none = [](const Reply& ttl) { return ttl.number == kNoTtl; };
-  for (std::size_t i = 0; i < replies.size(); ++i)
-    if (replies[i].is_error() ||
-        !std::all_of(replies[i].items.begin(), replies[i].items.end(), has_none))
-      stale_.insert({database, questions[i][1]});
 }
 
 void Replayer::copy_stale() {
-  while (!stale_.empty()) {
-    const std::uint64_t database = stale_.begin()->database;
-    Words names;
-    while (!stale_.empty() && stale_.begin()->database == database && names.size() < kCopiedAtOnce)
-      names.push_back(std::move(stale_.extract(stale_.begin()).value().name));
-    for (const Words& page : source_.cut_by_size(database, names)) {
-      Position at;
-      const std::vector<KeyCopy> copies = source_.read(database, page, &at);
-      if (at.history != uncertain_.history) throw Broken("it has restarted or failed over");
-      furthest_ = at.offset;
-      for (const KeyCopy& copy : copies) {
-        copier_.add(copy);
-        ahead_[copy.key] = at.offset;
-      }
-    }
-    copier_.flush();
+  std::map<std::uint64_t, Words> names;
+  for (const KeyId& key : std::exchange(stale_, {})) names[key.database].push_back(key.name);
+  for (const auto& [database, keys] : names) {
+    source_.read(database, keys, uncertain_.history,
+                 [this](const KeyCopy& copy, std::int64_t offset) {
+                   copier_.add(copy);
+                   ahead_[copy.key] = offset;
+                   furthest_ = std::max(furthest_, offset);
+                 });
   }
+  copier_.flush();
 }
 
 void Replayer::apply(std::uint64_t database, std::vector<Change> changes) {
+  std::set<std::string> without_ttl = look_up_keys(database, changes);
   std::vector<Change> replayed;
   for (Change& change : changes) choose(std::move(change), replayed);
   try {
-    replay(database, replayed);
+    replay(database, replayed, std::move(without_ttl));
     if (!target_.may_have_repeated()) replayed.clear();
   } catch (const Broken& error) {
     dialogue_.say(absl::StrCat(error.what(), "; copying the keys of the writes in flight"));
@@ -142,10 +153,40 @@ void Replayer::apply(std::uint64_t database, std::vector<Change> changes) {
     stale_.insert(change.key);
     if (change.from.has_value()) stale_.insert(*change.from);
   }
-  copy_stale();
 }
 
-void Replayer::passed(std::int64_t offset) {
+void Replayer::apply_pending() {
+  pending_weight_ = 0;
+  for (auto& [database, changes] : std::exchange(pending_, {})) apply(database, std::move(changes));
+}
+
+void Replayer::enqueue(Change change) {
+  pending_weight_ += weight_of(change);
+  std::vector<Change>& batch = pending_[change.key.database];
+  batch.push_back(std::move(change));
+  if (pending_weight_ >= kReplayedWeight) apply_pending();
+}
+
+void Replayer::add(Change change) {
+  while (std::optional<Change> repair = repairs_.take_due(change.offset - 1))
+    enqueue(*std::move(repair));
+  enqueue(std::move(change));
+}
+
+void Replayer::apply_until(std::int64_t offset) {
+  while (std::optional<Change> repair = repairs_.take_due(offset)) enqueue(*std::move(repair));
+  apply_pending();
+}
+
+bool Replayer::should_settle() const {
+  return stale_.size() + repairs_.suspect_count() >= kReadAtOnce;
+}
+
+void Replayer::settle(std::int64_t offset) {
+  apply_until(offset);
+  repairs_.prepare(source_, uncertain_.history, stale_);
+  apply_until(offset);  // the new repairs are due at once if the source is idle
+  copy_stale();
   if (offset < furthest_ && ahead_.size() < kMostAhead) return;
   ahead_.clear();
   uncertain_.offset = std::max(uncertain_.offset, furthest_);
@@ -153,14 +194,16 @@ void Replayer::passed(std::int64_t offset) {
 
 void Replayer::forget_flushed(std::optional<std::uint64_t> database) {
   const auto is_flushed = [&](const auto& each) {
-    return !database.has_value() || each.first.database == *database;
+    return (!database.has_value() || each.first.database == *database) &&
+           source_.owns(each.first.name);
   };
   std::erase_if(ahead_, is_flushed);
   std::erase_if(rejections_.keys, is_flushed);
 }
 
 void Replayer::retry_rejected() {
-  for (const auto& each : rejections_.keys) stale_.insert(each.first);
+  for (const auto& each : rejections_.keys)
+    if (source_.owns(each.first.name)) stale_.insert(each.first);
   copy_stale();
 }
 

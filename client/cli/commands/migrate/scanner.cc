@@ -11,21 +11,12 @@ class Scanner {
  public:
   using Found = std::function<void(const KeyCopy& of_source, const std::string& difference)>;
 
-  Scanner(Server& source, Server& target, const Dialogue& dialogue)
+  Scanner(Source& source, Server& target, const Dialogue& dialogue)
       : source_(source), target_(target), dialogue_(dialogue) {}
 
   void check(std::uint64_t database, const Words& keys, const Found& found) {
-    // Before Redis 7, only the remaining time can be read.
-    const std::int64_t tolerance_ms = source_.knows("PEXPIRETIME") ? 0 : 2000;
-    for (const Words& page : source_.cut_by_size(database, keys)) {
-      const std::vector<KeyCopy> theirs = source_.read(database, page);
-      std::vector<KeyCopy> ours = target_.read(database, page);
-      const std::int64_t now_ms = wall_ms();
-      for (std::size_t i = 0; i < page.size(); ++i) {
-        const std::string what = difference(theirs[i], std::move(ours[i]), now_ms, tolerance_ms);
-        if (!what.empty()) found(theirs[i], what);
-      }
-    }
+    for (Shard& shard : source_.shards())
+      check_at(shard.server(), database, shard.own_keys(keys), found);
   }
 
   // Returns the number of the source's keys.
@@ -37,36 +28,57 @@ class Scanner {
     }
     std::uint64_t seen = 0;
     for (const std::uint64_t database : databases) {
-      if (database < kDatabases) find_extra(database, found);
-      source_.scan(database, [&](const Words& keys) {
-        check(database, keys, found);
-        seen += keys.size();
-        dialogue_.progress(
-            absl::StrCat("scanning: ", with_commas(seen), " of ", with_commas(total), " keys"));
-      });
+      if (target_.can_store(database)) find_extra(database, found);
+      for (Shard& shard : source_.shards()) {
+        shard.server().scan(database, [&](const Words& page) {
+          const Words keys = shard.own_keys(page);
+          check_at(shard.server(), database, keys, found);
+          seen += keys.size();
+          dialogue_.progress(
+              absl::StrCat("scanning: ", with_commas(seen), " of ", with_commas(total), " keys"));
+        });
+      }
     }
+    source_.check_slots();
     return seen;
   }
 
  private:
+  void check_at(Server& source, std::uint64_t database, const Words& keys, const Found& found) {
+    // Before Redis 7, only the remaining time can be read.
+    const std::int64_t tolerance_ms = source.knows("PEXPIRETIME") ? 0 : 2000;
+    for (const Words& page : source.cut_by_size(database, keys)) {
+      const std::vector<KeyCopy> theirs = source.read(database, page);
+      std::vector<KeyCopy> ours = target_.read(database, page);
+      const std::int64_t now_ms = wall_ms();
+      for (std::size_t i = 0; i < page.size(); ++i) {
+        const std::string what = difference(theirs[i], std::move(ours[i]), now_ms, tolerance_ms);
+        if (!what.empty()) found(theirs[i], what);
+      }
+    }
+  }
+
   void find_extra(std::uint64_t database, const Found& found) {
-    target_.scan(database, [&](const Words& keys) {
-      std::vector<Words> questions(keys.size());
-      for (std::size_t i = 0; i < keys.size(); ++i) questions[i] = {"EXISTS", keys[i]};
-      const std::vector<Reply> replies = source_.run(database, questions);
-      Words extra;
-      for (std::size_t i = 0; i < keys.size(); ++i)
-        if (replies[i].number == 0) extra.push_back(keys[i]);
-      check(database, extra, found);
+    target_.scan(database, [&](const Words& page) {
+      for (Shard& shard : source_.shards()) {
+        const Words keys = shard.own_keys(page);
+        std::vector<Words> questions(keys.size());
+        for (std::size_t i = 0; i < keys.size(); ++i) questions[i] = {"EXISTS", keys[i]};
+        const std::vector<Reply> replies = shard.server().run(database, questions);
+        Words extra;
+        for (std::size_t i = 0; i < keys.size(); ++i)
+          if (replies[i].number == 0) extra.push_back(keys[i]);
+        check_at(shard.server(), database, extra, found);
+      }
     });
   }
 
-  Server& source_;
+  Source& source_;
   Server& target_;
   const Dialogue& dialogue_;
 };
 
-std::uint64_t compare_libraries(Server& source, Server& target, const Dialogue& dialogue) {
+std::uint64_t compare_libraries(Source& source, Server& target, const Dialogue& dialogue) {
   const auto theirs = source.libraries();
   auto ours = target.libraries();
   if (!theirs.has_value() || !ours.has_value()) {
@@ -98,9 +110,13 @@ void copy_by_scanning(Migration& migration) {
     const std::uint64_t before = copier.stored();
     migration.mirror_libraries();
     const std::uint64_t keys =
-        scanner.pass(migration.state.databases,
-                     [&](const KeyCopy& copy, const std::string&) { copier.add(copy); });
+        scanner.pass(migration.state.databases, [&](const KeyCopy& copy, const std::string&) {
+          if (pass == 1) copier.count(copy);
+          copier.add(copy);
+        });
     copier.flush();
+    migration.verify_size();
+    migration.missing.check_statistics();
     const std::uint64_t copied = copier.stored() - before;
     if (copied == 0) migration.mark_in_sync();
     migration.dialogue.say(absl::StrCat(
@@ -115,7 +131,7 @@ void copy_by_scanning(Migration& migration) {
   }
 }
 
-Comparison compare(Server& source, Server& target, const std::set<std::uint64_t>& databases,
+Comparison compare(Source& source, Server& target, const std::set<std::uint64_t>& databases,
                    const Dialogue& dialogue) {
   constexpr std::size_t kMostSuspects = 10'000;
   constexpr std::size_t kPage = 200;

@@ -14,7 +14,7 @@ struct Comparison {
 };
 
 // Names each difference, and changes nothing. `databases`: besides those in which the source has keys.
-Comparison compare(Server& source, Server& target, const std::set<std::uint64_t>& databases,
+Comparison compare(Source& source, Server& target, const std::set<std::uint64_t>& databases,
                    const Dialogue& dialogue);
 
 }  // namespace kv::cli::migrate

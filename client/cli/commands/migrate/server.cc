@@ -9,17 +9,15 @@
 namespace kv::cli::migrate {
 namespace {
 
+// After a redirect, the greeting of the next connection finds out what has changed in the cluster.
 void throw_if_transient(const std::vector<Reply>& replies) {
   for (const Reply& reply : replies) {
     if (!reply.is_error()) continue;
-    for (const char* code : {"TRYAGAIN", "NOREPLICAS", "THROTTLED", "LOADING", "MISCONF", "TIMEOUT",
-                             "PARTIAL", "BUSY ", "MASTERDOWN", "NOAUTH"})
+    for (const char* code :
+         {"TRYAGAIN", "NOREPLICAS", "THROTTLED", "LOADING", "MISCONF", "TIMEOUT", "PARTIAL",
+          "BUSY ", "MASTERDOWN", "NOAUTH", "CLUSTERDOWN", "MOVED ", "ASK "})
       if (reply.text.starts_with(code)) throw Broken(reply.text);
   }
-}
-
-Position position_in(const std::string& info) {
-  return {info_field(info, "master_replid"), number_in(info_field(info, "master_repl_offset"))};
 }
 
 void take_name(Link& link, const std::string& name, const Dialogue& dialogue) {
@@ -41,15 +39,16 @@ std::int64_t wall_ms() {
   return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
 }
 
-Server::Server(std::string name, std::vector<Endpoint> endpoints, Greeting greeting,
+Server::Server(Kind kind, std::vector<Endpoint> endpoints, DatabaseMap databases, Greeting greeting,
                const Dialogue& dialogue)
-    : name_(std::move(name)),
+    : kind_(kind),
       endpoints_(std::move(endpoints)),
+      databases_(std::move(databases)),
       greeting_(std::move(greeting)),
       dialogue_(dialogue) {
   for (std::size_t left = endpoints_.size(); link_ == nullptr; --left) {
     try {
-      run_once(0, {{"PING"}});
+      run_once(kAnyDatabase, {{"PING"}});
     } catch (const Broken& error) {
       if (left == 1) throw Fatal(kUnreachable, absl::StrCat("cannot reach ", error.what()));
     }
@@ -58,52 +57,73 @@ Server::Server(std::string name, std::vector<Endpoint> endpoints, Greeting greet
 
 void Server::connect() {
   link_ = std::make_unique<Link>(endpoint());
-  database_ = 0;
+  selected_ = 0;
   greeting_(*link_);
   if (on_reconnect_ != nullptr) on_reconnect_(*link_);
 }
 
 void Server::reject(const std::string& command, const Reply& reply) const {
-  throw Fatal(reply.text.starts_with("NOPERM") ? kNotAllowed : kRefused,
-              absl::StrCat(name_, " rejects ", command, ", which a migration needs: ", reply.text));
+  throw Fatal(
+      reply.text.starts_with("NOPERM") ? kNotAllowed : kRefused,
+      absl::StrCat(name(), " rejects ", command, ", which a migration needs: ", reply.text));
 }
 
-std::vector<Reply> Server::exchange(const std::vector<Words>& commands) {
+Reply Server::select(std::uint64_t database) {
+  if (database == kAnyDatabase) return {};
+  const std::optional<std::uint64_t> number = databases_.target_of(database);
+  if (!number.has_value()) return {Reply::Kind::kError, "ERR --databases leaves out this database"};
+  if (*number == selected_) return {};
+  Reply reply = link_->ask({"SELECT", absl::StrCat(*number)});
+  throw_if_transient({reply});
+  if (!reply.is_error()) selected_ = *number;
+  return reply;
+}
+
+// Nodes of earlier versions reject the question, and accept transactions in every database.
+bool Server::is_sharded() {
+  if (!sharded_.contains(selected_)) {
+    const Reply layout = link_->ask({"CLIENT", "LAYOUT"});
+    throw_if_transient({layout});
+    sharded_[selected_] = layout.text == "sharded" || layout.text == "slots";
+  }
+  return sharded_[selected_];
+}
+
+std::vector<Reply> Server::send_pipeline(const std::vector<Words>& commands) {
   std::string bytes;
   for (const Words& command : commands) add_command(bytes, command);
-  no_transaction_ = {};
-  may_have_repeated_ = false;
-  if (commands.size() > 1) {
-    std::string all;
-    add_command(all, {"MULTI"});
-    all += bytes;
-    add_command(all, {"EXEC"});
-    std::vector<Reply> replies = link_->exchange(all, commands.size() + 2);
-    throw_if_transient(replies);
-    if (replies.front().is_error()) reject("MULTI", replies.front());
-    if (replies.back().items.size() == commands.size()) return std::move(replies.back().items);
-    if (!replies.back().is_error()) throw Broken("EXEC has not answered each command");
-    may_have_repeated_ = !replies.back().text.starts_with("EXECABORT");
-    no_transaction_ = *std::find_if(replies.begin(), replies.end(), std::mem_fn(&Reply::is_error));
-  }
   return link_->exchange(bytes, commands.size());
 }
 
+std::vector<Reply> Server::send_transaction(const std::vector<Words>& commands) {
+  std::string bytes;
+  add_command(bytes, {"MULTI"});
+  for (const Words& command : commands) add_command(bytes, command);
+  add_command(bytes, {"EXEC"});
+  std::vector<Reply> replies = link_->exchange(bytes, commands.size() + 2);
+  throw_if_transient(replies);
+  if (replies.front().is_error()) reject("MULTI", replies.front());
+  if (replies.back().items.size() == commands.size()) return std::move(replies.back().items);
+  if (!replies.back().is_error()) throw Broken("EXEC has not answered each command");
+  may_have_repeated_ = !replies.back().text.starts_with("EXECABORT");
+  return send_pipeline(commands);
+}
+
 std::vector<Reply> Server::run_once(std::uint64_t database, const std::vector<Words>& commands) {
+  may_have_repeated_ = false;
   if (commands.empty()) return {};
   try {
     if (link_ == nullptr) connect();
-    if (database != database_) {
-      const Reply selected = link_->ask({"SELECT", absl::StrCat(database)});
-      throw_if_transient({selected});
-      if (selected.is_error()) return std::vector<Reply>(commands.size(), selected);
-      database_ = database;
-    }
-    std::vector<Reply> replies = exchange(commands);
+    if (const Reply selected = select(database); selected.is_error())
+      return std::vector<Reply>(commands.size(), selected);
+    const bool is_transaction =
+        kind_ == Kind::kDunlin && commands.size() > 1 && database != kAnyDatabase && !is_sharded();
+    std::vector<Reply> replies =
+        is_transaction ? send_transaction(commands) : send_pipeline(commands);
     throw_if_transient(replies);
     return replies;
   } catch (const Broken& error) {
-    const std::string what = absl::StrCat(name_, " at ", endpoint().address, ": ", error.what());
+    const std::string what = absl::StrCat(name(), " at ", endpoint().address, ": ", error.what());
     link_.reset();
     std::rotate(endpoints_.begin(), endpoints_.begin() + 1, endpoints_.end());
     throw Broken(what);
@@ -143,7 +163,8 @@ bool Server::knows(const std::string& command) {
   return known_[command];
 }
 
-std::vector<Words> Server::cut_by_size(std::uint64_t database, const Words& keys) {
+std::vector<Words> Server::cut_by_size(std::uint64_t database, const Words& keys,
+                                       std::int64_t overhead) {
   constexpr std::int64_t kBytesInPage = 1 << 20;
   constexpr std::int64_t kGuessedBytes = kBytesInPage / 16;
   if (keys.size() == 1) return std::vector<Words>(1, keys);
@@ -153,7 +174,7 @@ std::vector<Words> Server::cut_by_size(std::uint64_t database, const Words& keys
   std::vector<Words> pages;
   std::int64_t room = 0;
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    const std::int64_t size = sizes[i].is_error() ? kGuessedBytes : sizes[i].number;
+    const std::int64_t size = sizes[i].is_error() ? kGuessedBytes : sizes[i].number + overhead;
     if (pages.empty() || size > room) {
       pages.emplace_back();
       room = kBytesInPage;
@@ -164,37 +185,14 @@ std::vector<Words> Server::cut_by_size(std::uint64_t database, const Words& keys
   return pages;
 }
 
-// A full Redis rejects transactions. Reads between two equal offsets are as good as one.
-// The last of the commands is INFO.
-std::vector<Reply> Server::read_between_writes(std::uint64_t database,
-                                               std::vector<Words> commands) {
-  commands.insert(commands.begin(), Words{"INFO", "replication"});
-  std::vector<Reply> replies;
-  retry([&] {
-    replies = run_once(database, commands);
-    if (position_in(replies.front().text).offset != position_in(replies.back().text).offset)
-      throw Broken(name_ + " is too full for a transaction; raise its maxmemory");
-  });
-  replies.erase(replies.begin());
-  return replies;
-}
-
-std::vector<KeyCopy> Server::read(std::uint64_t database, const Words& keys, Position* at) {
+std::vector<KeyCopy> Server::read(std::uint64_t database, const Words& keys, const Runner& runner) {
   const bool is_absolute = knows("PEXPIRETIME");
   std::vector<Words> commands;
   for (const std::string& key : keys) {
     commands.push_back({"DUMP", key});
     commands.push_back({is_absolute ? "PEXPIRETIME" : "PTTL", key});
   }
-  if (at != nullptr) commands.push_back({"INFO", "replication"});
-  std::vector<Reply> replies = run(database, commands);
-  if (at != nullptr) {
-    if (no_transaction_.text.starts_with("OOM"))
-      replies = read_between_writes(database, commands);
-    else if (no_transaction_.is_error())
-      reject("a transaction of DUMP and INFO", no_transaction_);
-    *at = position_in(replies.back().text);
-  }
+  std::vector<Reply> replies = runner != nullptr ? runner(commands) : run(database, commands);
   const std::int64_t base_ms = is_absolute ? 0 : wall_ms();
   std::vector<KeyCopy> copies(keys.size());
   for (std::size_t i = 0; i < keys.size(); ++i) {
@@ -203,7 +201,7 @@ std::vector<KeyCopy> Server::read(std::uint64_t database, const Words& keys, Pos
     KeyCopy& copy = copies[i];
     copy.key = {database, keys[i]};
     if (dump.is_error() || time.is_error()) {
-      copy.error = absl::StrCat(name_, " answers ", dump.is_error() ? dump.text : time.text);
+      copy.error = absl::StrCat(name(), " answers ", dump.is_error() ? dump.text : time.text);
     } else if (dump.kind != Reply::Kind::kNull && time.number != -2) {
       copy.error = rdb::read_payload(dump.text, kMostKeyMemory, copy.value.emplace());
       copy.expires_ms = time.number < 0 ? 0 : base_ms + time.number;
@@ -243,8 +241,6 @@ std::map<std::uint64_t, std::uint64_t> Server::key_counts() {
   return counts;
 }
 
-Position Server::position() { return position_in(require({"INFO", "replication"}).text); }
-
 std::optional<std::map<std::string, std::string>> Server::libraries() {
   Reply listed = ask({"FUNCTION", "LIST", "WITHCODE"});
   if (listed.is_error() && knows("FUNCTION")) return std::nullopt;
@@ -258,24 +254,6 @@ std::optional<std::map<std::string, std::string>> Server::libraries() {
   return codes;
 }
 
-Server connect_source(const Endpoint& endpoint, const Dialogue& dialogue) {
-  const auto greeting = [](Link& link) {
-    const std::string info = link.ask({"INFO", "server"}).text;
-    if (!info_field(info, "dunlin_version").empty())
-      throw Fatal(
-          kUsage,
-          "the source is a node of Dunlin; copy a cluster with kv export --all and kv import");
-    const std::string mode = info_field(info, "redis_mode") + info_field(info, "server_mode");
-    if (mode == "sentinel")
-      throw Fatal(kUsage, "the source is a Sentinel; name the primary that it watches");
-    if (mode == "cluster")
-      throw Fatal(kUsage,
-                  "the source is one shard of a Redis Cluster; stop the writers, and give the "
-                  "snapshot of each shard to kv import");
-  };
-  return Server("the source", {endpoint}, greeting, dialogue);
-}
-
 Server connect_target(const TargetSettings& settings, const std::string& writer,
                       const Dialogue& dialogue) {
   const auto greeting = [level = settings.level, writer, &dialogue](Link& link) {
@@ -286,9 +264,11 @@ Server connect_target(const TargetSettings& settings, const std::string& writer,
                   "the target is not a node of Dunlin; --to HOST:PORT names a node's Redis port");
     if (const Reply set = link.ask({"CLIENT", "LEVEL", level}); set.is_error())
       throw Broken(set.text);
+    // Nodes of earlier versions reject this, and always show whole databases.
+    throw_if_transient({link.ask({"CLIENT", "MODE", "STANDALONE"})});
     if (!writer.empty()) take_name(link, writer, dialogue);
   };
-  return Server("Dunlin", settings.nodes, greeting, dialogue);
+  return Server(Server::Kind::kDunlin, settings.nodes, settings.databases, greeting, dialogue);
 }
 
 }  // namespace kv::cli::migrate
