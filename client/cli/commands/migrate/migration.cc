@@ -30,7 +30,6 @@ void Migration::adopt_checkpoint() {
   // With another map, the earlier run has claimed other databases of Dunlin.
   if (state.database_map != target.databases().text()) state.databases.clear();
   state.database_map = target.databases().text();
-  guard_.resume(state.size_guard);
   if (settings.replace || holds_nothing()) forget_earlier_run();
   if (state.is_finished && !settings.resume)
     throw Fatal(
@@ -38,6 +37,7 @@ void Migration::adopt_checkpoint() {
         "this migration has finished, and clients may have switched. If nothing has changed in "
         "Dunlin since, add --resume; --replace deletes its keys and starts over");
   state.is_finished = false;
+  guard_.resume(state.size_guard);
   std::set<std::string> ids;
   for (const Shard& shard : source.shards()) ids.insert(shard.id());
   if (std::erase_if(state.shards, [&](const auto& each) { return !ids.contains(each.first); }) > 0)
@@ -82,6 +82,7 @@ void Migration::forget_earlier_run() {
                                 "they are from the earlier copy, delete them with FLUSHDB"));
   state.databases.clear();
   state.shards.clear();
+  state.size_guard.clear();
   state.was_in_sync = false;
   state.is_finished = false;
 }
@@ -211,8 +212,10 @@ void Migration::clear_for_snapshot(const Shard& shard) {
   const bool is_first = !has_other_snapshots(shard);
   if (is_first || !cleared_.contains(shard.id()))
     for (const std::uint64_t database : state.databases) clear(shard, database);
-  if (is_first)
+  if (is_first) {
+    guard_.reset();
     for (const Shard& each : source.shards()) cleared_.insert(each.id());
+  }
   cleared_.erase(shard.id());
 }
 
