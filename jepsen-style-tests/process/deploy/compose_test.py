@@ -140,6 +140,9 @@ class Compose(unittest.TestCase):
             "kv cluster scale n --nodes 0": "--nodes",
             "kv cluster scale n --nodes 3 --domain a:1": "host name",
             "kv cluster status --nodes 3": "scale only",
+            "kv cluster status --if-founded": "scale only",
+            "kv cluster control n --nodes 3": "--revision",
+            "kv cluster control n --nodes 3 --revision a": "only in the pod",
             "kv cluster status --wait": "safe-to-stop only",
         }.items():
             result = self.running["n1"].execute(*line.split())

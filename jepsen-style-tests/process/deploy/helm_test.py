@@ -1,125 +1,29 @@
 #!/usr/bin/python3
 """Installs, scales, upgrades and breaks releases of packaging/helm, with real Helm and real nodes, while clients write.
 
-Usage: KV_BIN_DIR=build/bin helm_test.py [TEST...]
+Usage: KV_BIN_DIR=build/bin helm_test.py [CLASS[.TEST]...] [-k PART_OF_A_NAME]
+
+The classes are Chart, WithHelm, InTheOrderOfArgoCd and WithKubectl.
 
 kubernetes.py says which parts of Kubernetes are real. Exits 4 without root or micromamba.
 """
 
-import functools
 import json
 import re
-import shlex
 import subprocess
 import time
 import unittest
 from pathlib import Path
 
+import redis
 import yaml
-from containers import BIN, SOURCE, get, isolate, output_of, run, tool, until
-from kubernetes import KUBECTL, MACHINES, TAG, Kubernetes, api
-from load import Writer
+from containers import BIN, GATEWAY, PASSWORD, SOURCE, get, isolate, output_of, run, tool, until
+from kubernetes import KUBECTL, MACHINES, TAG
+from release import CERTIFICATES, CHART, HELM3, HELM4, Release, SyncedRelease, cluster
 
-HELM3, HELM4 = tool("kubernetes-helm=3.19", "helm"), tool("kubernetes-helm=4.2", "helm")
 PROMETHEUS = tool("prometheus=2.34", "prometheus")
-CHART = SOURCE / "packaging/helm"
-CERTIFICATES = SOURCE / "scripts/dunlin-certificates"
+RELEASED = "71b360c"  # 0.3.0
 EVERYTHING = "found=true,region=eu,http.enabled=true,tls.secret=tls,redis.passwordSecret=redis,backup.claim=b,monitoring.enabled=true,monitoring.labels.team=a"
-
-cluster = functools.cache(Kubernetes)
-
-
-class Release:
-    """In a namespace of its own, which enforces the restricted Pod Security Standard."""
-
-    def __init__(self, program, namespace, name="dunlin"):
-        self.program, self.namespace, self.name = program, namespace, name
-        self.domain = f"{name}-nodes.{namespace}.svc.cluster.local"
-        self.writers = []
-        cluster()
-        self.kubectl(f"create namespace {namespace}")
-        self.kubectl(f"label namespace {namespace} pod-security.kubernetes.io/enforce=restricted")
-        self.kubectl("create secret generic redis --from-file=password")
-        run(CERTIFICATES, "node", namespace, f"*.{self.domain}")
-        self.kubectl(f"create secret generic tls --from-file=tls.crt={namespace}.crt,tls.key={namespace}.key,ca.crt")
-
-    def kubectl(self, line, **options):
-        return run(KUBECTL, "-n", self.namespace, *shlex.split(line), **options)
-
-    def try_helm(self, line):
-        print(f"{time.strftime('%T')} {self.namespace}: helm {line}", flush=True)
-        action, *flags = shlex.split(line)
-        chart = {"install": [CHART], "upgrade": [CHART, "--reuse-values"]}.get(action, [])
-        return subprocess.run([self.program, "-n", self.namespace, action, self.name, *chart, *flags], capture_output=True, text=True)
-
-    def helm(self, line):
-        return output_of(self.try_helm(line))
-
-    def claim(self, name):
-        spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-        api("POST", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {"metadata": {"name": name}, "spec": spec})
-
-    def run_job(self, name, action):
-        self.kubectl(f"create job {name} --from=cronjob/{self.name}-{action}")
-        self.kubectl(f"wait --for=condition=complete job/{name} --timeout=4m")
-
-    def nodes(self):
-        return {name: pod for name, pod in cluster().running(self.namespace).items() if re.fullmatch(rf"{self.name}-\d+", name)}
-
-    def pod(self, ordinal):
-        return until(f"pod {ordinal}", lambda: self.nodes().get(f"{self.name}-{ordinal}"))
-
-    def kv(self, line, **options):
-        return output_of(self.pod(0).container.execute("kv", "--timeout=30s", *line.split(), **options))
-
-    def state(self):
-        return json.loads(self.kv("cluster status -o json"))
-
-    def members(self):
-        return {each["id"]: each["state"] for each in self.state()["members"] if each["id"].startswith(self.name)}
-
-    def write(self, database, level, **options):
-        self.writers.append(Writer(lambda: cluster().lookup(f"{self.name}.{self.namespace}.svc.cluster.local"), database, level, **options))
-
-    def expect_serving(self, count):
-        def is_settled():
-            found = api("GET", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/{self.name}")
-            counts = {found["status"].get(key) for key in ("replicas", "readyReplicas", "updatedReplicas")}
-            pods = [pod.is_ready and not pod.is_deleted for pod in self.nodes().values()]
-            return found["status"]["observedGeneration"] == found["metadata"]["generation"] and counts == {count} and pods == [True] * count
-
-        until(f"{count} ready pods", is_settled)
-        assert self.members() == {f"{self.name}-{each}": "member" for each in range(count)}, self.state()
-        for writer in self.writers:
-            writer.check()
-            print(f"{time.strftime('%T')}   {writer}", flush=True)
-
-    def crash(self, *ordinals):
-        """The next pods of these names do not start until release()."""
-        pods = [self.pod(each) for each in ordinals]
-        for pod in pods:
-            cluster().held.add(pod.name)
-            pod.kill()
-        self.kubectl("delete pod " + " ".join(pod.name for pod in pods))
-
-    def release(self, *ordinals):
-        cluster().held -= {f"{self.name}-{each}" for each in ordinals}
-
-    def await_job(self, text):
-        jobs = lambda: [pod for name, pod in cluster().running(self.namespace).items() if "-scale-" in name]
-        return until(text, lambda: next((pod for pod in jobs() if pod.container.has_logged(text)), None))
-
-    def uninstall(self):
-        self.helm("uninstall")
-        until("all pods to end", lambda: not cluster().running(self.namespace))
-        until("all hooks to be gone", lambda: not self.kubectl("get cronjobs,jobs,configmaps -o name"))
-
-    def end(self):
-        for writer in self.writers:
-            writer.stop()
-        for pod in self.nodes().values():
-            pod.kill()
-        self.uninstall()
 
 
 class Chart(unittest.TestCase):
@@ -132,6 +36,11 @@ class Chart(unittest.TestCase):
             for helm in (HELM3, HELM4):
                 run(helm, "lint", "--strict", CHART, "--set", values)
             run(KUBECTL, "create", "--dry-run=server", "--validate=strict", "-f", "-", input=output_of(self.render(values)))
+
+    def test_kustomize_accepts_it_as_flux_requires(self) -> None:
+        Path("rendered.yaml").write_text(output_of(self.render(EVERYTHING)))
+        Path("kustomization.yaml").write_text("resources: [rendered.yaml]")
+        self.assertIn("helm.sh/hook", run(KUBECTL, "kustomize", "."))
 
     def test_a_setting_is_removed_by_null(self):
         for value in ("all", "null"):
@@ -174,31 +83,38 @@ class Chart(unittest.TestCase):
             self.assertEqual(set(re.findall(r'\b(?:up|dunlin_\w+)\b(?:\{job="(.*?)")?', rule["expr"])), {job})
 
 
-class Releases(unittest.TestCase):
+class Scenarios(unittest.TestCase):
+    """What must work with every tool. Only the subclasses run."""
+
+    kind = Release
+
+    def prepare(self, program: Path, namespace: str, name: str = "dunlin") -> Release:
+        return self.kind(program, f"{namespace}-{self.kind.__name__.lower()}", name)
+
     def install(self, program, namespace, flags=""):
-        release = Release(program, namespace)
-        release.helm(f"install --set found=true,redis.passwordSecret=redis {flags}")
+        release = self.prepare(program, namespace)
+        release.helm(f"install --wait --set found=true,redis.passwordSecret=redis {flags}")
         release.kv("bucket create redis1 --policy redis --sharded")
         release.write(1, "QUORUM")
         release.write(0, "QUORUM")
         return release
 
     def test_scaling_and_upgrading(self):
-        release = self.install(HELM4, "life", "--wait")
+        release = self.install(HELM4, "life")
         release.write(2, "ONE")
         release.expect_serving(3)
         first = release.nodes()
         self.assertEqual({MACHINES[pod.spec["nodeName"]] for pod in first.values()}, set("abc"))
 
-        for line, count in (("upgrade --set replicas=5 --wait", 5), ("upgrade --set replicas=3", 3), ("rollback 2", 5), ("rollback 1 --wait", 3)):
+        for line, count in (("upgrade --set replicas=5 --wait", 5), ("upgrade --set replicas=3", 3), ("rollback 2 --wait", 5), ("rollback 1 --wait", 3)):
             release.helm(line)
             self.assertEqual(list(release.members().values()), ["member"] * count, "Helm has returned too early")
             self.assertEqual(release.kv("--bucket cluster-scale get dunlin"), str(count))
-            self.assertEqual(release.kubectl("get cronjobs -o name"), "")
             release.expect_serving(count)
         self.assertEqual(release.nodes(), first, "scaling has restarted pods")
 
         release.helm(f"upgrade --wait --set image.tag={TAG.split(':')[1]}-next,replicas=4,settings.limits.max_dot_log_entries=2000000")
+        self.assertTrue(all(pod.is_gone for pod in first.values()), "the wait has ended too early")
         release.expect_serving(4)
         for pod in first.values():
             self.assertTrue(pod.is_gone and pod.container.has_logged("can be stopped"), pod.container.log.read_text())
@@ -209,7 +125,6 @@ class Releases(unittest.TestCase):
             self.assertFalse(pod.container.has_logged("taking new actors"), "the node takes its volume for a copy")
 
         release.uninstall()
-        self.assertIn("has left the volumes", release.try_helm("install --set found=true").stderr)
         release.helm("install --set replicas=4,redis.passwordSecret=redis")
         release.expect_serving(4)
         release.end()
@@ -221,10 +136,7 @@ class Releases(unittest.TestCase):
         release.crash(0, 1, 2)
         release.kubectl("delete pvc/data-dunlin-0 pod/dunlin-0 --timeout=4m")
         release.release(0)
-        alone = release.pod(0)
-        until("its decision", lambda: any(map(alone.container.has_logged, ("waits until a member answers", "founding a cluster"))))
-        self.assertFalse(alone.container.has_logged("founding a cluster"))
-        self.assertEqual((alone.probe("livenessProbe"), alone.probe("readinessProbe")), (True, False))
+        release.expect_no_founding(0)
         release.release(1, 2)
         release.expect_serving(3)
 
@@ -232,32 +144,49 @@ class Releases(unittest.TestCase):
         for ordinal in (1, 2):
             release.kubectl(f"delete pvc/data-dunlin-{ordinal} pod/dunlin-{ordinal} --timeout=4m")
         release.expect_serving(3)
+
+        # The volumes remember the founding, also for a new release with found=true.
+        release.crash(0, 1, 2)
+        release.uninstall()
+        release.kubectl("delete pvc/data-dunlin-0 --timeout=4m")
+        release.release(0)
+        release.helm("install --set found=true,redis.passwordSecret=redis")
+        release.expect_no_founding(0)
+        release.release(1, 2)
+        release.expect_serving(3)
         release.end()
 
     def test_a_broken_release_is_uninstalled_and_restored(self):
-        release = Release(HELM3, "restore")
+        release = self.prepare(HELM3, "restore")
         release.claim("b")
-        install = "install --set found=true,backup.claim=b --set 'backup.schedule=0 0 29 2 *'"
+        install = "install --wait --set found=true,backup.claim=b --set 'backup.schedule=0 0 29 2 *'"
         release.helm(install)
         release.kv("put cart milk")
         release.run_job("backup", "backup")
         release.crash(0)  # so it is never safe to stop the others
         release.uninstall()
         release.release(0)
-        release.kubectl("delete pvc -l app.kubernetes.io/component=node --timeout=4m")
+        release.delete_volumes()
         release.helm(install)
         release.run_job("restore", "restore")
         self.assertEqual(release.kv("get cart"), "milk")
         release.end()
 
-    def test_an_update_waits_while_another_node_is_down(self):
-        release = self.install(HELM3, "update")
+    def test_an_update_waits_through_an_outage_longer_than_the_grace_period(self):
+        release = self.install(HELM3, "update", "--set terminationGracePeriodSeconds=60")
         release.expect_serving(3)
         release.crash(0)
         until("the budget", lambda: release.kubectl("get pdb dunlin -o jsonpath={.status.disruptionsAllowed}") == "0")
-        last = release.pod(2)
+        others = [release.pod(1), release.pod(2)]
         release.helm("upgrade --set settings.server.redis_level=quorum")
-        until("two refusals", lambda: last.container.check_running() or last.container.log.read_text().count("too few replicas") >= 2)
+        release.await_log("controller", "dunlin-0 is being replaced")
+        time.sleep(75)
+        self.assertEqual([pod.name for pod in others if pod.is_deleted], [])
+
+        # A pod that somebody deletes meanwhile waits too, within its grace period.
+        last = others[-1]
+        release.kubectl("delete pod dunlin-2 --wait=false")
+        until("a refusal", lambda: last.container.check_running() or last.container.has_logged("too few replicas"))
         count = len(release.writers[0].acknowledged)
         until("writes at QUORUM", lambda: len(release.writers[0].acknowledged) > count + 20)
         release.release(0)
@@ -272,7 +201,7 @@ class Releases(unittest.TestCase):
         release.end()
 
     def test_only_the_stored_number_removes_a_node(self):
-        release = self.install(HELM3, "number", "--set replicas=4 --wait")
+        release = self.install(HELM3, "number", "--set replicas=4")
         release.expect_serving(4)
         members = release.members()
         release.kubectl("scale statefulset dunlin --replicas=3")
@@ -281,7 +210,7 @@ class Releases(unittest.TestCase):
 
         # Helm gives up. Its Job does not, and does not take the silent node for lost.
         self.assertNotEqual(release.try_helm("upgrade --set replicas=3 --timeout 5s").returncode, 0)
-        job = release.await_job("dunlin-3 is unreachable")
+        job = release.await_log("scale", "dunlin-3 is unreachable")
         self.assertEqual(release.members(), members)
         release.kv("cluster scale dunlin --nodes 4")
         self.assertEqual(job.container.process.wait(240), 8)
@@ -305,16 +234,15 @@ class Releases(unittest.TestCase):
 
         # A Job is killed while the data moves, and Helm goes back.
         self.assertNotEqual(release.try_helm("upgrade --set replicas=3 --timeout 1s").returncode, 0)
-        release.await_job("replicas copied").kill()
+        release.await_log("scale", "replicas copied").kill()
         release.helm("rollback 1 --wait")
         release.expect_serving(4)
         release.end()
 
     def test_two_regions_with_tls_logins_and_backups(self):
-        eu, us = Release(HELM4, "eu", "dunlin-eu"), Release(HELM3, "us", "dunlin-us")
+        eu, us = self.prepare(HELM4, "eu", "dunlin-eu"), self.prepare(HELM3, "us", "dunlin-us")
         eu.claim("b")
-        self.assertIn("set found=true", eu.try_helm("install").stderr)
-        eu.helm(f"install --set {EVERYTHING},backup.keep=1 --set 'backup.schedule=0 0 29 2 *'")
+        eu.helm(f"install --wait --set {EVERYTHING},backup.keep=1 --set 'backup.schedule=0 0 29 2 *'")
         eu.kv("user add root --admin --new-password-file -", input=Path("password").read_text())
         eu.kv("login required")
         eu.write(0, "LOCAL", ssl=True, ssl_ca_certs="ca.crt")
@@ -322,7 +250,7 @@ class Releases(unittest.TestCase):
 
         us.helm(f"install --wait --set region=us,tls.secret=tls,join={{dunlin-eu-0.{eu.domain}}}")
         us.write(0, "LOCAL", username="root", ssl=True, ssl_ca_certs="ca.crt")
-        us.helm("upgrade --set replicas=4")
+        us.helm("upgrade --wait --set replicas=4")
         us.expect_serving(4)
         self.assertEqual(us.state()["replicas"], 6)
         self.assertEqual(sorted(each["region"] for each in us.state()["members"]), ["eu"] * 3 + ["us"] * 4)
@@ -331,7 +259,7 @@ class Releases(unittest.TestCase):
         eu.expect_serving(3)
 
         # The founding region loses all its volumes, once the other has its writes.
-        eu.helm(f"upgrade --set join={{dunlin-us-0.{us.domain}}}")
+        eu.helm(f"upgrade --set found=false,join={{dunlin-us-0.{us.domain}}}")
         writer = eu.writers.pop()
         writer.stop()
         until("replication", lambda: all(json.loads(eu.kv(f"cluster safe-to-stop {name} -o json"))["safe"] for name in eu.nodes()))
@@ -346,14 +274,173 @@ class Releases(unittest.TestCase):
         [service], [endpoint] = json.loads(eu.kubectl(f"get services -l {selector} -o json"))["items"], monitor["endpoints"]
         [port] = (each["port"] for each in service["spec"]["ports"] if each["name"] == endpoint["port"])
         self.assertIn("dunlin_uptime_seconds", get(eu.pod(1).container.address, port, "/metrics", endpoint["scheme"].upper()))
-        run("openssl", "verify", "-CAfile", "ca.crt", "-verify_hostname", endpoint["tlsConfig"]["serverName"], "eu.crt")
+        run("openssl", "verify", "-CAfile", "ca.crt", "-verify_hostname", endpoint["tlsConfig"]["serverName"], f"{eu.namespace}.crt")
 
         for name in ("first", "second"):
             eu.run_job(name, "backup")
-        [backup] = (each for each in cluster().volume("eu", "b").glob("[!.]*") if each.is_file())
+        [backup] = (each for each in cluster().volume(eu.namespace, "b").glob("[!.]*") if each.is_file())
         run(BIN / "kv", "backup", "verify", backup)
+
+        # The controller does not bring back a region that was removed.
+        us.writers.pop().stop()
+        plan = json.loads(eu.kv("cluster plan -o json --replicas 3 " + " ".join(f"--remove {name}" for name in us.nodes())))
+        eu.kv(f"cluster commit --version {plan['version']}")
+        us.await_log("controller", "all nodes of dunlin-us were removed")
         us.end()
         eu.end()
+
+
+class WithHelm(Scenarios):
+    def test_a_failed_first_install_is_repeated_or_repaired(self) -> None:
+        release = self.prepare(HELM3, "failed")
+        self.assertIn("set found=true", release.try_helm("install").stderr)
+        too_large = "--set found=true,resources.requests.cpu=1000"
+        self.assertIn("uninstalled", release.try_helm(f"install --atomic --no-hooks --timeout 20s {too_large}").stderr)
+        [advice] = re.findall(r"has left the volumes.*`kubectl (.*?)`", release.try_helm("install --set found=true").stderr)
+        release.kubectl(advice)
+        release.helm(f"install {too_large}")
+        release.helm("upgrade --wait --set resources.requests.cpu=1")
+        release.expect_serving(3)
+
+        # A hook that Helm has given up on ends with the release.
+        release.crash(0, 1, 2)
+        self.assertNotEqual(release.try_helm("upgrade --timeout 1s").returncode, 0)
+        job = release.await_log("scale", "waiting")
+        release.helm("uninstall")
+        self.assertEqual(job.container.process.wait(240), 8)
+        until("the nodes' pods to be gone", lambda: not release.kubectl("get pods -l app.kubernetes.io/component=node -o name"))
+        release.release(0, 1, 2)
+
+    def test_an_update_waits_for_a_node_that_is_ready_but_behind(self) -> None:
+        release = self.install(HELM4, "behind")
+        release.expect_serving(3)
+        pods = [release.pod(each) for each in range(3)]
+        for pod in pods[1:]:
+            run(*pods[0].container.enter, "ip", "route", "add", "blackhole", pod.container.address)
+        release.helm("upgrade --no-hooks --set settings.server.redis_level=quorum")
+        release.await_log("controller", "dunlin-2 is not safe to stop: another node is down or behind")
+        self.assertTrue(all(pod.is_ready and not pod.is_deleted for pod in pods))
+        run(*pods[0].container.enter, "ip", "route", "flush", "type", "blackhole")
+        release.expect_serving(3)
+        release.end()
+
+    def test_the_released_chart_is_upgraded_and_rolled_back(self) -> None:
+        found = subprocess.run([SOURCE / "scripts/released", "--find", RELEASED], capture_output=True, text=True)
+        if found.returncode != 0:
+            self.skipTest(f"run scripts/released {RELEASED} first")
+        cluster().images["dunlin:0.3.0"] = Path(found.stdout.strip())
+        run("git", "-C", SOURCE, "archive", "-o", Path("released.tar").resolve(), RELEASED, "packaging/helm", "docs/alerts.yml")
+        run("tar", "-xf", "released.tar")
+        # Helm 3 patches objects, and Helm 4 applies them at the server.
+        for helm, namespace, tag in ((HELM4, "released4", ""), (HELM3, "released3", "0.3.0")):
+            release = self.prepare(helm, namespace)
+            release.chart = Path("packaging/helm")
+            release.helm(f"install --set found=true,redis.passwordSecret=redis,image.tag={tag}")
+            release.write(0, "QUORUM")
+            release.expect_serving(3)
+            release.chart = CHART
+            release.helm("upgrade --wait")
+            self.assertEqual({pod.recipe["image"] for pod in release.nodes().values()}, {f"dunlin:{tag}" if tag else TAG})
+            self.assertEqual(release.pod(0).environment()["DUNLIN_FOUNDERS"], "0")
+            release.expect_serving(3)
+            release.helm("rollback 1 --wait")
+            release.expect_serving(3)
+            release.end()
+
+    def test_larger_volumes_a_new_password_and_a_migration(self) -> None:
+        release = self.prepare(HELM4, "care")
+        release.helm("install --wait --set found=true,redis.passwordSecret=redis,storage.size=900Mi")
+        pods = release.nodes()
+        for line in ("upgrade --wait --set storage.size=1.5Gi", "rollback 1 --wait"):
+            release.helm(line)
+            self.assertEqual(release.kubectl("get pvc -o jsonpath={..requests.storage}").split(), ["1536Mi"] * 3)
+
+        server = f"redis-server --bind {GATEWAY} --port 6380 --protected-mode no --repl-diskless-sync-delay 0 --logfile source.out"
+        self.addCleanup(self.enterContext(subprocess.Popen(server.split())).kill)
+        until("Redis", lambda: subprocess.run(f"redis-cli -h {GATEWAY} -p 6380 SET cart milk".split(), capture_output=True).stdout == b"OK\n")
+        release.kv(f"migrate redis://{GATEWAY}:6380 --until-idle 1s --to-password-file /run/secrets/redis/password")
+
+        release.kubectl("""patch secret redis -p '{"stringData": {"password": "new"}}'""")
+        for pod in pods.values():
+            pod.volume("redis")  # as the kubelet does within about a minute
+            until("the new password", lambda: pod.container.has_logged("redis_password_file has changed"))
+            self.assertEqual(redis.Redis(pod.container.address, password="new").get("cart"), b"milk")
+        self.assertEqual(release.nodes(), pods, "pods have restarted")
+        release.end()
+
+    def test_cluster_clients_are_sent_to_every_pod(self) -> None:
+        release = self.prepare(HELM4, "slots")
+        settings = "settings.server.redis_mode=cluster,settings.server.slot_databases={0}"
+        release.helm(f"install --wait --set found=true,redis.passwordSecret=redis,{settings}")
+
+        def ask(*command: str) -> tuple[str, object]:
+            """Returns the host that has answered, and its answer."""
+            host = f"dunlin-0.{release.domain}"
+            for _ in range(5):
+                try:
+                    return host, redis.Redis(cluster().lookup(host), password=PASSWORD).execute_command(*command)
+                except redis.ResponseError as error:
+                    [host] = re.findall(r"\d+ (\S+):6379$", str(error))
+            raise AssertionError("too many redirections")
+
+        keys = [f"key:{number}" for number in range(100)]
+        self.assertEqual(len({ask("SET", key, key)[0] for key in keys}), 3)
+        release.helm("upgrade --wait --set replicas=4")
+        hosts, values = zip(*(ask("GET", key) for key in keys))
+        self.assertEqual(set(hosts), {f"dunlin-{each}.{release.domain}" for each in range(4)})
+        self.assertEqual(list(values), [key.encode() for key in keys])
+        release.end()
+
+
+class InTheOrderOfArgoCd(Scenarios):
+    kind = SyncedRelease
+
+
+del Scenarios
+
+
+class WithKubectl(unittest.TestCase):
+    def test_the_rendered_objects_are_simply_applied(self) -> None:
+        release = SyncedRelease(HELM4, "applied")
+        values = "--set=found=true,redis.passwordSecret=redis,storage.size=1Gi"
+        release.revisions = [[values]]
+
+        def apply(*flags: str) -> None:
+            release.kubectl("apply -f -", input=release.render(values, *flags))
+
+        def settle(count: int) -> None:
+            release.kubectl("rollout status deployment/dunlin-controller --timeout=5m")
+            release.expect_serving(count)
+
+        apply()
+        release.write(0, "QUORUM")
+        settle(3)
+        apply("--no-hooks", "--set=replicas=4")
+        settle(4)
+        apply("--no-hooks")
+        release.await_log("controller", "dunlin-3 is still a member")
+        apply("--no-hooks", "--set=replicas=4")
+        settle(4)
+        release.kv("cluster scale dunlin --nodes 3")
+        release.kubectl("delete pod -l app.kubernetes.io/component=controller")
+        release.await_log("controller", "is 3 now, not 4")
+        apply("--no-hooks")
+        settle(3)
+
+        pods = release.nodes()
+        release.kubectl("delete statefulset dunlin --cascade=orphan")
+        apply("--no-hooks", "--set=storage.size=2Gi")
+        settle(3)
+        self.assertEqual(release.kubectl("get pvc -o jsonpath={..requests.storage}").split()[:3], ["2Gi"] * 3)
+        self.assertEqual(release.nodes(), pods, "pods have restarted")
+
+        release.crash(0, 1, 2)
+        release.kubectl("delete pvc,pods -l app.kubernetes.io/component=node --timeout=4m")
+        apply("--set=storage.size=2Gi")
+        release.release(0, 1, 2)
+        for ordinal in range(3):
+            release.expect_no_founding(ordinal)
+        release.end()
 
 
 if __name__ == "__main__":

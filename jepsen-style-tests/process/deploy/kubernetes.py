@@ -1,14 +1,16 @@
 """Kubernetes with its real etcd, API server, controllers and scheduler. The kubelets, DNS and volumes are stand-ins.
 
-There is no kube-proxy: the name of a Service resolves to one of its ready pods. Resource limits are not enforced.
+There is no kube-proxy: the name of a Service resolves to one of its ready pods. Resource limits are not enforced, and volumes have no size.
 """
 
 import base64
+import contextlib
 import http.client
 import json
 import os
 import random
 import re
+import socket
 import ssl
 import subprocess
 import threading
@@ -23,7 +25,7 @@ SERVERS = tool("kubernetes-server=1.34", "")
 KUBECTL = tool("kubernetes-client=1.34", "kubectl")
 TAG = "dunlin:" + run(BIN / "kvnode", "--version").split()[1]
 MACHINES = {f"{zone}{number}": zone for zone in "abc" for number in (1, 2)}
-CONTROLLERS = "statefulset,job,cronjob,endpointslice,disruption,garbagecollector,serviceaccount,persistentvolume-binder,pvc-protection"
+CONTROLLERS = "deployment,replicaset,statefulset,job,cronjob,endpointslice,disruption,garbagecollector,serviceaccount,persistentvolume-binder,pvc-protection"
 
 connections = threading.local()
 
@@ -79,7 +81,7 @@ class Pod:
         return api("GET", f"/api/v1/namespaces/{self.namespace}/{kind}/{name}")
 
     def environment(self):
-        found = {}
+        found = {"KUBERNETES_SERVICE_HOST": GATEWAY, "KUBERNETES_SERVICE_PORT": "6443"}
         for source in (each["configMapRef"] for each in self.recipe.get("envFrom", ())):
             config = self.read("configmaps", source["name"])
             assert config or source.get("optional"), source
@@ -91,11 +93,20 @@ class Pod:
 
     def volume(self, name):
         [volume] = (each for each in self.spec["volumes"] if each["name"] == name)
-        if "secret" in volume:
-            directory = Path("secrets", self.uid, name)
-            directory.mkdir(parents=True)
-            for file, content in self.read("secrets", volume["secret"]["secretName"])["data"].items():
-                (directory / file).write_bytes(base64.b64decode(content))
+        if "persistentVolumeClaim" not in volume:
+            directory = Path("pod-volumes", self.uid, name)
+            directory.mkdir(parents=True, exist_ok=True)
+            if "emptyDir" in volume:
+                directory.chmod(0o777)
+            elif "secret" in volume:
+                for file, content in self.read("secrets", volume["secret"]["secretName"])["data"].items():
+                    (directory / "next").write_bytes(base64.b64decode(content))
+                    (directory / "next").rename(directory / file)
+            else:
+                account = f"/api/v1/namespaces/{self.namespace}/serviceaccounts/{self.spec['serviceAccountName']}"
+                (directory / "token").write_text(api("POST", account + "/token", {"spec": {}})["status"]["token"])
+                (directory / "namespace").write_text(self.namespace)
+                (directory / "ca.crt").write_text(Path("apiserver/apiserver.crt").read_text())
             return directory
         directory = self.cluster.volume(self.namespace, volume["persistentVolumeClaim"]["claimName"])
         # A new file system belongs to root, and the kubelet gives it to `fsGroup`.
@@ -109,6 +120,9 @@ class Pod:
     def probe(self, kind):
         if kind not in self.recipe:
             return True
+        if "tcpSocket" in self.recipe[kind]:
+            with socket.socket() as connection:
+                return connection.connect_ex((self.container.address, self.recipe[kind]["tcpSocket"]["port"])) == 0
         request = self.recipe[kind]["httpGet"]
         [port] = (each["containerPort"] for each in self.recipe["ports"] if each["name"] == request["port"])
         return get(self.container.address, port, request["path"], request["scheme"]) is not None
@@ -130,7 +144,7 @@ class Pod:
         api("PATCH", self.path + "/status", {"metadata": {"uid": self.uid}, "status": status})
 
     def live(self):
-        while self.name in self.cluster.held and not self.is_deleted:
+        while (self.name in self.cluster.held or self.recipe["image"] not in self.cluster.images) and not self.is_deleted:
             time.sleep(0.3)
         if not self.is_deleted:
             self.start()
@@ -147,8 +161,9 @@ class Pod:
         api("DELETE", self.path, {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
 
     def start(self):
-        assert self.recipe["image"].startswith(TAG), self.recipe["image"]
+        programs = self.cluster.images[self.recipe["image"]]
         mounts = {each["mountPath"]: self.volume(each["name"]) for each in self.recipe.get("volumeMounts", ())}
+        mounts |= {f"/bin/{name}": programs / name for name in ("kv", "kvnode")}
         search = f"{self.namespace}.svc.cluster.local svc.cluster.local cluster.local"
         container = Container(self.name, self.environment(), mounts, search, self.spec["securityContext"]["runAsUser"])
         if "subdomain" in self.spec:  # as the kubelet does: a pod resolves its own name without DNS
@@ -160,10 +175,13 @@ class Pod:
 
     def stop(self):
         if "lifecycle" in self.recipe and not self.is_killed:
-            self.container.spawn(self.recipe["lifecycle"]["preStop"]["exec"]["command"]).wait()
+            with self.container.spawn(self.recipe["lifecycle"]["preStop"]["exec"]["command"]) as hook:
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    hook.wait(self.spec["terminationGracePeriodSeconds"])
+                hook.kill()
         self.is_ready = False
         code = self.container.remove()
-        assert code == 0 or self.is_killed or self.spec["restartPolicy"] == "Never", f"{self.name} has stopped with {code}{logs()}"
+        assert code == 0 or self.is_killed or self.recipe["name"] != "kvnode", f"{self.name} has stopped with {code}{logs()}"
         self.report(code)
 
     def kill(self):
@@ -176,6 +194,7 @@ class Kubernetes:
     def __init__(self):
         self.pods = {}  # by uid, all that there have been
         self.held = set()  # names of pods that do not start, as while an image is pulled
+        self.images = {TAG: BIN, f"{TAG}-next": BIN}  # a pod with any other image does not start
         self.names = {}
         self.servers = []
         self.start_control_plane()
@@ -184,8 +203,11 @@ class Kubernetes:
             # Zone a is the largest, so that only the chart spreads the pods.
             size = {"cpu": "64", "memory": "256Gi", "pods": "110"} if zone == "a" else {"cpu": "8", "memory": "16Gi", "pods": "110"}
             api("POST", "/api/v1/nodes", {"metadata": {"name": name, "labels": labels}, "status": {"capacity": size}})
-        for number in range(40):
-            spec = {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/unused"}}
+        metadata = {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
+        growing = {"metadata": metadata, "provisioner": "kubernetes.io/no-provisioner", "allowVolumeExpansion": True}
+        api("POST", "/apis/storage.k8s.io/v1/storageclasses", growing)
+        for number in range(120):
+            spec = {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/unused"}, "storageClassName": "standard"}
             api("POST", "/api/v1/persistentvolumes", {"metadata": {"name": f"volume-{number}"}, "spec": spec})
         for kind in ("ServiceMonitor", "PrometheusRule"):
             self.define(kind)
@@ -209,10 +231,10 @@ class Kubernetes:
         self.serve(ETCD, "--data-dir=etcd")
         self.serve(
             SERVERS / "kube-apiserver",
-            f"""--etcd-servers=http://127.0.0.1:2379 --bind-address=127.0.0.1 --advertise-address={GATEWAY} --cert-dir=apiserver
+            f"""--etcd-servers=http://127.0.0.1:2379 --bind-address=0.0.0.0 --advertise-address={GATEWAY} --cert-dir=apiserver
             --token-auth-file=tokens --authorization-mode=RBAC --service-cluster-ip-range=10.96.0.0/24 --service-account-issuer=test
             --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key
-            --disable-admission-plugins=TaintNodesByCondition""",
+            --disable-admission-plugins=TaintNodesByCondition --enable-admission-plugins=OwnerReferencesPermissionEnforcement""",
         )
         until("the API server", lambda: get("127.0.0.1", 6443, "/readyz", "HTTPS"))
         common = "--kubeconfig=.kube/config --leader-elect=false --secure-port=0"
@@ -241,6 +263,8 @@ class Kubernetes:
                         names.setdefault(service, []).extend(endpoint["addresses"])
                         if "hostname" in endpoint:
                             names[f"{endpoint['hostname']}.{service}"] = endpoint["addresses"]
+                if "service.kubernetes.io/headless" not in each["metadata"]["labels"]:
+                    names.setdefault(service, [GATEWAY])  # without ready pods it still resolves, and refuses connections
             self.names = names
             time.sleep(0.5)
 
