@@ -109,7 +109,7 @@ class ThreeCores {
         nodes_[i]->inbox.emplace_back(WallHeard{NodeIndex{peer}, own_wall(now())});
       }
     }
-    database_.is_single_partition = true;
+    database_.layout = BucketLayout::kSingle;
     const std::string key = storage::leaves_under(database_, "k", {}).from;
     partition_ = nodes_[0]->rings.latest().partition_of(storage::placement_of(key), 0);
     rest();
@@ -131,7 +131,7 @@ class ThreeCores {
       command.database = database_.name;
       command.args = std::move(args);
       command.deadline = after_ms(time_, kRedisPatienceMs);
-      command.is_single_partition = true;
+      command.layout = BucketLayout::kSingle;
       command.connection = ++connection;
       command.is_patient = true;
       command.wanted_until = after_ms(time_, kDefaultDeadlineMs);

@@ -781,6 +781,8 @@ components:
         merge: { type: string, description: "Of the policy custom: Lua that defines merge(a, b)." }
         samples: { type: array, items: { $ref: "#/components/schemas/Bytes" }, description: "Values to test merge on." }
         lasting_counters: { type: boolean, description: "A map with a TTL takes counter fields, which never expire." }
+        sharded: { type: boolean, description: "Of the policy redis: a hash divides the keys among all partitions." }
+        slots: { type: boolean, description: "Of the policy redis: the hash slots of Redis Cluster divide the keys. Excludes sharded." }
     Bucket:
       type: object
       required: [name, policy]
@@ -791,6 +793,8 @@ components:
         replicas: { type: integer }
         merge: { type: string }
         lasting_counters: { type: boolean }
+        sharded: { type: boolean }
+        slots: { type: boolean }
     Buckets:
       type: object
       required: [buckets]

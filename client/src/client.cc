@@ -95,7 +95,8 @@ Bucket to_bucket(const v1::Bucket& message) {
           .eviction = message.eviction(),
           .lasting_counters = message.has_lasting_counters()
                                   ? message.lasting_counters()
-                                  : message.policy() == "map" && message.ttl_ms() > 0};
+                                  : message.policy() == "map" && message.ttl_ms() > 0,
+          .slots = message.slots()};
 }
 
 v1::Bucket to_message(const Bucket& bucket) {
@@ -106,6 +107,7 @@ v1::Bucket to_message(const Bucket& bucket) {
   message.set_merge(bucket.merge);
   message.set_n(bucket.n);
   message.set_spread(bucket.spread);
+  message.set_slots(bucket.slots);
   if (bucket.lasting_counters) message.set_lasting_counters(true);
   return message;
 }
@@ -123,6 +125,9 @@ Result<Bucket> make_bucket(Cluster& cluster, const v1::Bucket& request,
         return stubs.admin->CreateBucket(&context, request, &response);
       });
   if (failure.has_value()) return *std::move(failure);
+  if (request.slots() && !response.slots())
+    return to_failure(absl::FailedPreconditionError(
+        "the node runs an older version, which has no hash slots: upgrade all nodes first"));
   return to_bucket(response);
 }
 
@@ -237,6 +242,9 @@ Result<std::uint64_t> Client::leaves(absl::string_view key, const std::vector<st
 
 Result<Bucket> Client::create_bucket(const Bucket& bucket, std::chrono::milliseconds timeout,
                                      const std::vector<std::string>& samples) {
+  // An older node would overlook the field, and create a database without slots.
+  if (bucket.slots)
+    if (Result<Bucket> tried = try_bucket(bucket, timeout); !tried.ok()) return tried;
   v1::Bucket request = to_message(bucket);
   for (const std::string& sample : samples) request.add_samples(sample);
   return make_bucket(*cluster_, request, timeout);

@@ -158,7 +158,7 @@ TEST_F(TwoRegions, AKeyThatExpiresAgainAndAgainDoesNotGrow) {
 }
 
 TEST_F(TwoRegions, ADeleteInAShardedDatabaseTakesTheIncrementsThatItHasSeen) {
-  ASSERT_FALSE(eu_.bucket().is_single_partition);
+  ASSERT_FALSE(eu_.bucket().is_single_partition());
   at(us_, "INCRBY visits 10");
   exchange();
   at(eu_, "DEL visits");

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "node/base/hash.h"
 #include "node/base/limits.h"
 
 namespace kv::storage {
@@ -84,7 +85,7 @@ RC_GTEST_PROP(Collections, AllOfACollectionIsPlacedTogether, ()) {
 
 Bucket whole(const std::string& name) {
   Bucket database{PolicyKind::kRedis, name};
-  database.is_single_partition = true;
+  database.layout = BucketLayout::kSingle;
   return database;
 }
 
@@ -110,7 +111,43 @@ TEST(Collections, AKeyOfAWholeDatabaseMayBeAsLongAsAnyOther) {
 
 TEST(Collections, APlainKeyIsPlacedByAllOfIt) {
   const std::string key = storage_key(default_bucket(), std::string("a\0\1b", 4));
-  EXPECT_EQ(placement_of(key), key);
+  EXPECT_EQ(placement_of(key), KeyPlacement{stable_hash(key)});
+}
+
+// Stored data depends on these bytes.
+TEST(Collections, AHashedKeyIsPlacedByItsBucketAndItsTag) {
+  const Bucket database{PolicyKind::kRedis, "b"};
+  const KeyPlacement expected{stable_hash(std::string("db\0tag\0\1", 8))};
+  for (const char* key : {"tag", "{tag}", "x{tag}{y}"})
+    EXPECT_EQ(placement_of(database, key), expected) << key;
+}
+
+const Bucket kWithSlots{.policy = PolicyKind::kRedis, .name = "b", .layout = BucketLayout::kSlots};
+
+// The numbers are the replies of CLUSTER KEYSLOT in Redis.
+TEST(Collections, SlotsAreThoseOfRedisCluster) {
+  const auto slot = [](std::string_view key) {
+    return placement_of(prefix_of(kWithSlots, key)).number;
+  };
+  EXPECT_EQ(slot("123456789"), 12739U);
+  EXPECT_EQ(slot("foo"), 12182U);
+  EXPECT_EQ(slot("}x{foo}{bar}"), 12182U);
+  EXPECT_EQ(slot("foo{}{bar}"), 8363U);
+  EXPECT_EQ(slot(kEmptyUserKey), 0U);
+}
+
+RC_GTEST_PROP(Collections, AStorageKeyTellsItsLayoutAndItsSlot, ()) {
+  const std::string name = *component();
+  const std::string key = *rc::gen::element(name, std::string(kWhole) + name);
+  const Leaf leaf{{*component()}, PolicyKind::kRegister, ""};
+  const std::string stored = leaf_key(kWithSlots, key, leaf);
+  RC_ASSERT(is_storage_key(stored));
+  RC_ASSERT(layout_of(stored) == BucketLayout::kSlots);
+  RC_ASSERT(collection_of(stored) == key);
+  RC_ASSERT(leaf_of(stored) == leaf);
+  RC_ASSERT(placement_of(stored).number == hash_slot(key));
+  const Bucket hashed{PolicyKind::kRedis, "b"};
+  RC_ASSERT(layout_of(leaf_key(hashed, name, leaf)) == BucketLayout::kHashed);
 }
 
 TEST(Collections, KeysAreInTheOrderOfUserKeysAndPaths) {

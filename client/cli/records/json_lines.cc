@@ -350,11 +350,12 @@ absl::StatusOr<JsonLine> parse_bucket(const Members& members) {
   std::int64_t ttl_ms = 0;
   constexpr std::uint64_t kLongest = std::uint64_t{1} << 48;
   absl::Status status = first_error(
-      {members.check_names({"name", "policy", "ttl_ms", "n", "merge", "spread", "max_bytes",
-                            "eviction", "lasting_counters"}),
+      {members.check_names({"name", "policy", "ttl_ms", "n", "merge", "spread", "slots",
+                            "max_bytes", "eviction", "lasting_counters"}),
        take_text(members, "name", bucket.name), take_text(members, "policy", bucket.policy),
        take_text(members, "merge", bucket.merge), take_number(members, "ttl_ms", kLongest, ttl_ms),
        take_number(members, "n", 1000, bucket.n), take_flag(members, "spread", bucket.spread),
+       take_flag(members, "slots", bucket.slots),
        take_number(members, "max_bytes", kLargestSize, bucket.max_bytes),
        take_text(members, "eviction", bucket.eviction)});
   if (!status.ok()) return status;
@@ -494,7 +495,7 @@ std::string format_json_line(const client::Bucket& bucket) {
   return absl::StrCat(
       "{", member("name", bucket.name, false), ",", member("policy", bucket.policy, false),
       ",\"ttl_ms\":", bucket.ttl.count(), bucket.n == 0 ? "" : absl::StrCat(",\"n\":", bucket.n),
-      bucket.spread ? ",\"spread\":true" : "",
+      bucket.spread ? ",\"spread\":true" : "", bucket.slots ? ",\"slots\":true" : "",
       bucket.lasting_counters == has_lasting_counters_by_default(bucket)
           ? ""
           : absl::StrCat(",\"lasting_counters\":", bucket.lasting_counters ? "true" : "false"),

@@ -30,7 +30,7 @@ class Setup;
 constexpr std::uint32_t kPeerProtocol = 7;
 // From this one on nodes know that the cluster can change.
 constexpr std::uint32_t kTopologyProtocol = 3;
-// Likewise that all keys of a database may be in one partition (storage::Bucket::is_single_partition).
+// Likewise that all keys of a database may be in one partition (BucketLayout::kSingle).
 constexpr std::uint32_t kWholeProtocol = 4;
 // Likewise that clients may have to log in, and that keys may be strict.
 constexpr std::uint32_t kUsersProtocol = 5;

@@ -10,9 +10,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/auth/login.h"
+#include "node/api/resp/cluster/slot_owners.h"
 #include "node/api/resp/scripting/function_store.h"
 #include "node/base/limits.h"
 #include "node/base/mutex.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/executor.h"
 #include "node/redis/key/names.h"
@@ -57,7 +59,7 @@ RedisReply check_database(const storage::Bucket& bucket, bool wants_strict) {
 
 // Spread over all nodes. Nobody can make a bucket of that name, so it is not listed.
 const storage::Bucket& kept_scripts() {
-  static const storage::Bucket bucket{PolicyKind::kRedis, "scripts of Redis clients"};
+  static const storage::Bucket bucket{PolicyKind::kRedis, layout::kScriptsBucket};
   return bucket;
 }
 
@@ -149,7 +151,7 @@ void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand
                                   Done done) const {
   const auto asked = std::make_shared<ClientCommand>(std::move(command));
   const auto send_to = [=, this](const storage::Bucket& found) {
-    if (found != database && redis::is_multi_key(asked->args, true))
+    if (found != database && redis::is_multi_key(asked->args))
       return done(kv::unavailable("the database has just been created as another kind"));
     ClientCommand again = make(found, std::move(asked->args));  // with all of its time
     again.grant = asked->grant;
@@ -219,7 +221,7 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
     return login_->check({auth::Permission::Kind::kPrefix, command.database, args[3]});
   if (args[0] == kListKeys || args[0] == kCountKeys)
     return login_->check({auth::Permission::Kind::kPrefix, command.database});
-  if (!redis::is_multi_key(args, command.is_single_partition))
+  if (!redis::is_multi_key(args))
     return login_->check(
         {auth::Permission::Kind::kKey, command.database, args.at(1), is_write(args)});
   command.grant = login_->grant(command.database);
@@ -230,7 +232,7 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
 ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& database, Args args,
                                Level level) const {
   const Instant now = monotonic_now();
-  const bool is_patient = database.is_single_partition && !is_strict(database);
+  const bool is_patient = !is_strict(database) && !layout::is_shared_cache(database.name);
   return {.id = 0,
           .partition = partition,
           .database = database.name,
@@ -238,7 +240,7 @@ ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& datab
           .deadline = after_ms(now, is_patient ? kRedisPatienceMs : kDefaultDeadlineMs),
           .level = level,
           .after = seen(partition, database.name),
-          .is_single_partition = database.is_single_partition,
+          .layout = database.layout,
           .may_be_stale = may_be_stale_,
           .durability = durability_,
           .is_patient = is_patient,
@@ -247,7 +249,8 @@ ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& datab
 }
 
 ClientCommand RedisCalls::make(const storage::Bucket& database, Args args) const {
-  const Partition partition = partition_of(database, args.at(1));
+  const Partition partition =
+      partition_of(database, database.is_single_partition() ? "" : redis::routing_key(args));
   ClientCommand command = make(partition, database, std::move(args), level_);
   if (!is_strict(database)) command.connection = connection_;
   command.is_paced = false;  // it may be one of very many
@@ -291,7 +294,7 @@ void RedisCalls::send(const storage::Bucket& database, ClientCommand command, Do
                    // Only a database's one primary is never behind this node.
                    if (is_strict(database) ||
                        (reply.is_elsewhere &&
-                        (!database.is_single_partition || ring_.has_regions() || may_be_stale_)))
+                        (!has_one_order(database) || ring_.has_regions() || may_be_stale_)))
                      is_uncacheable_.store(true, std::memory_order_relaxed);
                    if (reply.wrote.counter > 0) note(partition, database, reply);
                    done(std::move(reply.reply));
@@ -336,16 +339,19 @@ void RedisCalls::run(const storage::Bucket& database, Args args, Done done) cons
 }
 
 Partition RedisCalls::partition_of(const storage::Bucket& database, const std::string& key) const {
-  if (is_strict(database))
-    return ring_.partition_of(storage::storage_key(database, redis::stored_key(key)));
-  const auto place = database.is_single_partition ? place_of(database.name) : std::nullopt;
+  const auto place = database.is_single_partition() ? place_of(database.name) : std::nullopt;
   if (place.has_value())
     if (const std::uint32_t known = only_partitions_.at(*place); known != 0)
       return Partition{static_cast<std::uint16_t>(known - 1)};
-  const storage::KeyRange all = storage::leaves_under(database, redis::stored_key(key), {});
-  const Partition partition = ring_.partition_of(storage::placement_of(all.from), 0);
+  const Partition partition =
+      ring_.partition_of(storage::placement_of(database, redis::stored_key(key)));
   if (place.has_value()) only_partitions_.at(*place) = partition.value + 1U;
   return partition;
+}
+
+bool RedisCalls::has_one_order(const storage::Bucket& database) const {
+  return !is_strict(database) &&
+         (database.layout != BucketLayout::kHashed || ring_.format() >= kOrderFormat);
 }
 
 void RedisCalls::await(const storage::Bucket& database, const std::string& key, Instant until,
@@ -537,11 +543,23 @@ void RedisCalls::run_next(const std::shared_ptr<Group>& group) const {
 
 // ---- All keys -----------------------------------------------------------------------------------
 
+bool RedisCalls::sees_owned_only(const storage::Bucket& database) const {
+  const SlotOwners* const owners = slot_owners_;
+  return owners != nullptr && owners->divides(database);
+}
+
+std::vector<std::uint32_t> RedisCalls::visible_partitions(const storage::Bucket& database) const {
+  if (sees_owned_only(database)) return slot_owners_.load()->owned();
+  std::vector<std::uint32_t> all(partitions(database));
+  std::iota(all.begin(), all.end(), 0U);
+  return all;
+}
+
 Task<RedisReply> RedisCalls::ask_partition(const storage::Bucket& database, std::uint32_t place,
                                            Args args) const {
   const auto number = static_cast<std::uint16_t>(ring_.first_partition(0).value + place);
   const Partition partition =
-      database.is_single_partition ? partition_of(database, "") : Partition{number};
+      database.is_single_partition() ? partition_of(database, "") : Partition{number};
   return Task<RedisReply>([this, database, partition, args = std::move(args)](Done done) mutable {
     submit(database, make(partition, database, std::move(args), level_), std::move(done));
   });
@@ -556,7 +574,14 @@ void RedisCalls::KeyPage::add(RedisReply reply) {
 Task<RedisCalls::KeyPage> RedisCalls::list_keys(storage::Bucket database, Cursors::Position from,
                                                 std::size_t count, std::string prefix) const {
   KeyPage page{.next = std::move(from)};
-  do {
+  const std::vector<std::uint32_t> visible = visible_partitions(database);
+  const auto begin_next_partition = [&] {
+    const auto next = std::ranges::upper_bound(visible, page.next.partition);
+    page.has_more = next != visible.end();
+    page.next = {page.has_more ? *next : partitions(database), ""};
+  };
+  if (!std::ranges::binary_search(visible, page.next.partition)) begin_next_partition();
+  while (page.has_more && page.keys.size() < count) {
     Args args{kListKeys, page.next.after, std::to_string(count - page.keys.size())};
     if (!prefix.empty()) args.push_back(prefix);
     RedisReply reply = co_await ask_partition(database, page.next.partition, args);
@@ -567,8 +592,8 @@ Task<RedisCalls::KeyPage> RedisCalls::list_keys(storage::Bucket database, Cursor
     if (reply.is_error()) co_return KeyPage{.error = std::move(reply)};
     page.add(std::move(reply));
     if (!page.next.after.empty()) break;  // the partition has more
-    page.has_more = ++page.next.partition < partitions(database);
-  } while (page.has_more && page.keys.size() < count);
+    begin_next_partition();
+  }
   co_return page;
 }
 
@@ -637,7 +662,8 @@ Task<RedisCalls::Tally> RedisCalls::tally_by_pages(storage::Bucket database, std
 Task<RedisCalls::Tally> RedisCalls::tally_all(storage::Bucket database) const {
   Rng rng(0);
   Tally all;
-  for (std::uint32_t place = 0; place < partitions(database); ++place) {
+  const std::vector<std::uint32_t> places = visible_partitions(database);
+  for (const std::uint32_t place : places) {
     const Tally each = co_await tally(database, place, std::nullopt);
     if (each.error.is_error()) co_return each;
     all.found.add(each.found, rng);
@@ -654,8 +680,7 @@ Task<RedisReply> RedisCalls::count_keys(storage::Bucket database) const {
 // Of the first partition that has keys, in a random order: hashing spreads keys about evenly.
 Task<RedisReply> RedisCalls::random_key(storage::Bucket database, std::uint64_t seed) const {
   Rng rng(seed);
-  std::vector<std::uint32_t> places(partitions(database));
-  std::iota(places.begin(), places.end(), 0U);
+  std::vector<std::uint32_t> places = visible_partitions(database);
   for (; !places.empty(); places.pop_back()) {
     std::swap(places.back(), places[rng.below(places.size())]);
     const Tally each = co_await tally(database, places.back(), rng.next());
@@ -680,25 +705,26 @@ Task<RedisCalls::Counts> RedisCalls::count_all(bool is_local) const {
 }
 
 Task<RedisReply> RedisCalls::clear(storage::Bucket database) const {
-  if (database.is_single_partition && !is_strict(database)) {
+  if (database.is_single_partition() && !is_strict(database)) {
     const Args flush{redis::kFlush, ""};
     const RedisReply reply = co_await reply_to(database, flush);
     // A primary of an older version does not know that command.
     if (!reply.is_error() || failure_of(reply) != RedisFailure::kInPieces) co_return reply;
   }
-  if (!database.is_single_partition && !is_strict(database) && ring_.format() >= 2)
+  if (!database.is_single_partition() && !is_strict(database) && ring_.format() >= 2)
     co_return co_await clear_partitions(database);
   co_return co_await clear_by_pages(database);
 }
 
 Task<RedisReply> RedisCalls::clear_partitions(storage::Bucket database) const {
   const Args flush{redis::kFlush, ""};
-  for (std::uint32_t place = 0; place < partitions(database); ++place) {
+  const std::vector<std::uint32_t> places = visible_partitions(database);
+  for (std::size_t flushed = 0; flushed < places.size(); ++flushed) {
     RedisReply reply = stopping();
-    if (!is_stopping_) reply = co_await ask_partition(database, place, flush);
+    if (!is_stopping_) reply = co_await ask_partition(database, places[flushed], flush);
     if (!reply.is_error()) continue;
-    if (place == 0) co_return reply;
-    co_return redis::error_after(absl::StrCat(place, " partitions of ", database.name,
+    if (flushed == 0) co_return reply;
+    co_return redis::error_after(absl::StrCat(flushed, " partitions of ", database.name,
                                               " were flushed, and others still have their keys"),
                                  reply);
   }

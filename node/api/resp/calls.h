@@ -35,6 +35,7 @@ inline std::string redis_database(int number) { return "redis" + std::to_string(
 std::optional<int> number_of_database(std::string_view bucket);
 
 class RedisLogin;
+class SlotOwners;
 
 class RedisCalls {
  public:
@@ -70,6 +71,9 @@ class RedisCalls {
   void set_durability(Durability durability) { durability_ = durability; }
   // READONLY: reads are served by this node's replica as it is.
   void set_may_be_stale(bool may_be) { may_be_stale_ = may_be; }
+  // Restricts visible_partitions() to those that this node owns. `owners` must outlive this object.
+  // Null lifts the restriction.
+  void set_slot_owners(const SlotOwners* owners) { slot_owners_ = owners; }
   // The commands of run() then take effect in their order, and are dropped if they wait long and the client goes. `is_connected` outlives it.
   void set_connection(std::uint64_t id, const std::function<bool()>& is_connected) {
     connection_ = id;
@@ -88,7 +92,7 @@ class RedisCalls {
       std::function<void(const storage::Bucket& database, bool exists, RedisReply error)>;
   void open(const std::string& name, OpenDone done) const;
 
-  // A command about the key args[1].
+  // Runs a command in the partition of its redis::routing_key().
   void run(const storage::Bucket& database, Args args, Done done) const;
   // Several at once; the answers are in their order. Of very many, later ones are refused without being begun if earlier ones fail in a
   // way that they would share.
@@ -102,6 +106,10 @@ class RedisCalls {
   redis::Runner runner(const storage::Bucket& database) const;
 
   Partition partition_of(const storage::Bucket& database, const std::string& key) const;
+
+  // Returns true if each partition's primary executes all of its writes, and multi-key commands as a
+  // whole. For a sharded database, older releases do neither, so that holds from format 3 on.
+  bool has_one_order(const storage::Bucket& database) const;
 
   // Calls back once the key may have something, or with 0 at the deadline (ClientControl::AwaitKey).
   void await(const storage::Bucket& database, const std::string& key, Instant until,
@@ -153,8 +161,13 @@ class RedisCalls {
   Task<KeyPage> page_after(const storage::Bucket& database, const KeyPage& last,
                            const std::string& prefix = "") const;
   std::uint32_t partitions(const storage::Bucket& database) const {
-    return database.is_single_partition ? 1 : ring_.partitions();
+    return database.is_single_partition() ? 1 : ring_.partitions();
   }
+  // Returns those of the database's partitions, counted from 0 and in ascending order, whose keys
+  // are listed, counted and flushed. Cluster clients send such commands to every master.
+  std::vector<std::uint32_t> visible_partitions(const storage::Bucket& database) const;
+  // Returns true if those are only the partitions that this node owns.
+  bool sees_owned_only(const storage::Bucket& database) const;
 
   // Each of these may end with an error.
   Task<RedisReply> count_keys(storage::Bucket database) const;
@@ -222,6 +235,7 @@ class RedisCalls {
   const DatabaseSet strict_databases_;
   std::atomic<Level> level_;
   Durability durability_ = Durability::kOs;
+  std::atomic<const SlotOwners*> slot_owners_{nullptr};
   std::atomic<bool> has_parts_{false};
   std::atomic<bool> may_be_stale_{false};
   mutable std::atomic<bool> is_uncacheable_{false};

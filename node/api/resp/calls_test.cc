@@ -25,7 +25,7 @@ struct CallsAtNode {
   }
   static storage::Bucket database(int number) {
     storage::Bucket whole{PolicyKind::kRedis, redis_database(number)};
-    whole.is_single_partition = true;
+    whole.layout = BucketLayout::kSingle;
     return whole;
   }
 

@@ -25,6 +25,7 @@ RedisClient::RedisClient(RedisAccess& access, MemoryAccount& account, Transport 
       blocking_(access, calls_, database_, is_connected_) {
   calls_.set_durability(access.durability);
   calls_.set_connection(id(), is_connected_);
+  set_mode(access.mode);
   info_->user = [user = login_] { return user->name(); };
   access_.client_list.add(info_);
   const MutexLock lock(info_->mutex);
@@ -71,6 +72,11 @@ void RedisClient::set_read_only(bool is_read_only) {
   calls_.set_may_be_stale(is_read_only);
 }
 
+void RedisClient::set_mode(RedisMode mode) {
+  mode_ = mode;
+  calls_.set_slot_owners(mode == RedisMode::kCluster ? &access_.slot_owners : nullptr);
+}
+
 void RedisClient::record_command(const std::string& name, Instant now) {
   const MutexLock lock(info_->mutex);
   info_->command = name;
@@ -83,6 +89,7 @@ void RedisClient::reset() {
   subscriptions_.clear();
   calls_.set_level(access_.level);
   set_read_only(false);
+  set_mode(access_.mode);
   tracking_.disable();
   stop_monitor();
   name_.clear();

@@ -78,6 +78,11 @@ class RedisClient {
   void select_database(int number);
   // While set (READONLY), this node's replica serves the client's reads even if it is stale.
   void set_read_only(bool is_read_only);
+  // What the nodes look like to this client: the node's mode, unless CLIENT MODE has changed it.
+  RedisMode mode() const { return mode_; }
+  void set_mode(RedisMode mode);
+  // Returns the mode as HELLO and INFO report it.
+  const char* mode_name() const { return mode_ == RedisMode::kCluster ? "cluster" : "standalone"; }
   // Makes the client a MONITOR. Lines start at the next after_replies(), so none precedes the reply.
   void request_monitor() { info_->is_monitor = true; }
   // Records the client's latest command and its arrival time for CLIENT LIST.
@@ -123,6 +128,7 @@ class RedisClient {
   // HELLO AUTH sets it on the thread that checks passwords, while the connection's thread may be
   // encoding push messages.
   std::atomic<int> protocol_ = 2;
+  RedisMode mode_ = RedisMode::kStandalone;
   bool is_closing_ = false;
 };
 

@@ -53,9 +53,10 @@ std::size_t follow(Database& db, const std::vector<Delta>& deltas) {
 }
 
 TEST(Flush, IsOneWriteThatHidesEveryTypeAndIsForgottenLater) {
-  for (const bool is_single_partition : {false, true}) {
+  for (const BucketLayout each :
+       {BucketLayout::kHashed, BucketLayout::kSingle, BucketLayout::kSlots}) {
     Database db;
-    db.bucket().is_single_partition = is_single_partition;
+    db.bucket().layout = each;
     add_strings(db, kManyKeys);
     for (const char* line : {"HSET h f v", "RPUSH l a", "SADD s a", "ZADD z 1 a", "INCRBY n 5",
                              "XADD x 5-1 f v", "SET t v EX 100"})
@@ -214,7 +215,7 @@ TEST(Flush, ItsSweepChangesNothingForAReplicaThatCopiesWrites) {
 // While a replica is away, a deleted number leaves a record.
 TEST(Flush, ARandomKeyIsFoundWithoutReadingAllThatTheSweepHasLeft) {
   Database db(0, 2);
-  db.bucket().is_single_partition = true;
+  db.bucket().layout = BucketLayout::kSingle;
   for (std::size_t i = 0; i < kManyKeys; ++i) db.run(absl::StrCat("INCR n", i));
   db.run("FLUSHDB");
   db.run("SET a 1");

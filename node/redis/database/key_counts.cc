@@ -72,10 +72,11 @@ void KeyCounts::on_change(std::string_view storage_key) {
   if (layout::is_segment(storage_key)) return;  // they make no key come or go
   const auto database = databases_.find(storage::bucket_of(storage_key));
   if (database == databases_.end()) return;
-  auto& [is_single_partition, partitions] = database->second;
-  if (layout::is_in_sharded_database(storage_key) == is_single_partition) return;
-  const auto found =
-      is_single_partition ? partitions.begin() : partitions.find(partition_of_(storage_key));
+  auto& [counted_layout, partitions] = database->second;
+  if (storage::layout_of(storage_key) != counted_layout) return;
+  const auto found = counted_layout == BucketLayout::kSingle
+                         ? partitions.begin()
+                         : partitions.find(partition_of_(storage_key));
   if (found == partitions.end()) return;
   OfPartition& known = found->second;
   if (is_counting_ || ++known.changes <= limits_.idle_changes + 2 * known.ranges.names())
@@ -87,9 +88,9 @@ void KeyCounts::on_change(std::string_view storage_key) {
 
 KeyRanges& KeyCounts::ranges_of(const DatabaseView& keys) {
   OfDatabase& database = databases_[keys.database.name];
-  if (database.is_single_partition != keys.database.is_single_partition)
+  if (database.layout != keys.database.layout)
     database.partitions.clear();  // of a dropped database
-  database.is_single_partition = keys.database.is_single_partition;
+  database.layout = keys.database.layout;
   const storage::KeyRange all = storage::keys_with_prefix(keys.database, "");
   const Partition partition = keys.keyspace.replica().partition();
   const std::uint64_t generation = keys.keyspace.lazy_deletes().flushes().generation(all.from);

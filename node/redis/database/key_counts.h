@@ -67,7 +67,7 @@ class KeyCounts : private LeafWatch::Listener {
     std::uint64_t generation = 0;  // see Flushes::generation()
   };
   struct OfDatabase {
-    bool is_single_partition = false;
+    BucketLayout layout = BucketLayout::kHashed;
     std::map<Partition, OfPartition> partitions{};  // never empty
   };
 

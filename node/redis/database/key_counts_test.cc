@@ -43,7 +43,7 @@ TEST(KeyCounts, AreExactWhateverHappensAtTwoReplicas) {
     Rng rng(seed);
     Database a(0, 2, 1, kNarrow);  // sets are deleted as a whole
     Database b(1, 2, 1, kNarrow);
-    for (Database* db : {&a, &b}) db->bucket().is_single_partition = seed % 2 == 0;
+    for (Database* db : {&a, &b}) db->bucket().layout = static_cast<BucketLayout>(seed % 3);
     for (int step = 0; step < 400; ++step) {
       const bool is_a = rng.below(2) == 0;
       Database& db = is_a ? a : b;

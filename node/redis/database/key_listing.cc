@@ -16,10 +16,6 @@ absl::StatusOr<std::string> visit_stored(const DatabaseView& keys, const storage
                                          std::size_t& count, VisitName visit) {
   constexpr std::size_t kMostLeaves = 64;
   constexpr std::size_t kMostBytes = 64 * 1024;
-  // What a single-partition database of the same name has left behind when it was dropped.
-  storage::KeyRange others;
-  if (!keys.database.is_single_partition)
-    others = storage::keys_with_prefix(keys.database, storage::kWhole);
   std::string from = range.from;
   // One seek finds many small keys, and the next one skips the rest of a large key.
   for (std::size_t leaves = 4; count > 0;) {
@@ -33,8 +29,11 @@ absl::StatusOr<std::string> visit_stored(const DatabaseView& keys, const storage
     for (const Item& item : items) {
       if (item.key < from) continue;
       if (count == 0) return from;
-      if (item.key >= others.from && item.key < others.end) {
-        from = others.end;
+      // Skip what a dropped database of the same name and another layout has left behind.
+      if (const BucketLayout found = storage::layout_of(item.key); found != keys.database.layout) {
+        storage::Bucket dropped = keys.database;
+        dropped.layout = found;
+        from = storage::keys_with_prefix(dropped, "").end;
         continue;
       }
       from = layout::siblings_of(item.key).end;
@@ -64,7 +63,7 @@ absl::StatusOr<std::string> visit_names(const DatabaseView& keys, const storage:
   }
   for (auto it = flush->written->lower_bound(range.from);
        it != flush->written->end() && *it < range.end; ++it) {
-    if (layout::is_in_sharded_database(*it) == keys.database.is_single_partition) continue;
+    if (storage::layout_of(*it) != keys.database.layout) continue;
     if (count == 0) return *it;
     --count;
     if (const absl::Status status = visit(storage::collection_of(*it)); !status.ok()) return status;

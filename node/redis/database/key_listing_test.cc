@@ -45,12 +45,12 @@ TEST(DatabaseView, WhatADroppedDatabaseOfTheOtherKindHasLeftIsPassedOver) {
   db.run("SET a 1");
   db.run("SET |z 1");
   db.run("SET {{ 1");
-  db.bucket().is_single_partition = true;
+  db.bucket().layout = BucketLayout::kSingle;
   EXPECT_EQ(db.keys_after("", 9), "| ");
   db.run("SET b 1");
   db.run("SET |c 1");
   EXPECT_EQ(db.keys_after("", 9), "b:string |c:string | ");
-  db.bucket().is_single_partition = false;
+  db.bucket().layout = BucketLayout::kHashed;
   EXPECT_EQ(db.keys_after("", 9), "a:string {{:string |z:string | ");
   EXPECT_EQ(db.keys_after("a", 1), "{{:string | {{");
 }

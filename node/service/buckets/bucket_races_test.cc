@@ -176,6 +176,19 @@ v1::Bucket spread_database(const std::string& name) {
   return bucket;
 }
 
+TEST_F(BucketRaces, ADatabaseWithSlotsWaitsForItsDiskFormat) {
+  ASSERT_LT(shards_.ring().format(), kSlotsFormat);
+  v1::Bucket asked = definition("asked", "redis");
+  asked.set_slots(true);
+  buckets().declare_slots({"declared"});
+  for (const v1::Bucket& bucket : {asked, definition("declared", "redis")}) {
+    EXPECT_THAT(create(buckets(), bucket).message(), HasSubstr("needs disk format 3"));
+    EXPECT_EQ(found(bucket.name()), "none");
+  }
+  asked.set_spread(true);
+  EXPECT_THAT(create(buckets(), asked).message(), HasSubstr("choose one"));
+}
+
 TEST_F(BucketRaces, ADatabaseIsInOnePartitionUnlessItIsToBeSpread) {
   EXPECT_EQ(create(buckets(), definition("whole", "redis")).code(), kOk);
   EXPECT_EQ(create(buckets(), spread_database("spread")).code(), kOk);

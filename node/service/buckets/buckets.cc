@@ -33,6 +33,19 @@ bool is_expiring_map(const v1::Bucket& bucket) {
   return find_policy(bucket.policy()) == PolicyKind::kMap && bucket.ttl_ms() > 0;
 }
 
+BucketLayout stored_layout(const v1::Bucket& bucket) {
+  if (bucket.slots()) return BucketLayout::kSlots;
+  return bucket.whole() != 0 ? BucketLayout::kSingle : BucketLayout::kHashed;
+}
+
+BucketLayout requested_layout(const v1::Bucket& request, PolicyKind policy) {
+  if (request.slots()) return BucketLayout::kSlots;
+  return policy != PolicyKind::kRedis || request.spread() ? BucketLayout::kHashed
+                                                          : BucketLayout::kSingle;
+}
+
+bool names_layout(const v1::Bucket& request) { return request.spread() || request.slots(); }
+
 struct Definition {
   storage::Bucket bucket;
   bool proposed = false;  // not made yet, if ever
@@ -44,11 +57,11 @@ std::optional<Definition> decode(const Version& version) {
   const auto policy = find_policy(bucket.policy());
   if (!policy.has_value()) return std::nullopt;
   Definition found{{*policy, bucket.name(), static_cast<std::int64_t>(bucket.ttl_ms()),
-                    bucket.merge(), bucket.n(), bucket.whole() != 0},
+                    bucket.merge(), bucket.n(), stored_layout(bucket)},
                    bucket.proposed()};
   found.bucket.rejects_counters = bucket.has_lasting_counters() && !bucket.lasting_counters();
   const bool is_strict = *policy == PolicyKind::kLww && !bucket.merge().empty();
-  if (!found.bucket.is_single_partition && !is_strict) return found;
+  if (!found.bucket.is_single_partition() && !is_strict) return found;
   if (is_strict) found.bucket.policy = PolicyKind::kStrict;
   found.bucket.merge.clear();
   found.proposed =
@@ -59,12 +72,12 @@ std::optional<Definition> decode(const Version& version) {
 std::string encode(const storage::Bucket& bucket, bool proposed) {
   v1::Bucket out = to_proto(bucket);
   const bool is_strict = bucket.policy == PolicyKind::kStrict;
-  out.set_proposed(proposed || bucket.is_single_partition || is_strict);
+  out.set_proposed(proposed || bucket.is_single_partition() || is_strict);
   if (is_strict) {
     out.set_policy(std::string(policy(PolicyKind::kLww).name()));
     out.set_merge(proposed ? kProposedStrict : kMadeStrict);
   }
-  if (bucket.is_single_partition) {
+  if (bucket.is_single_partition()) {
     out.set_whole(proposed ? kProposedSinglePartition : kMadeSinglePartition);
     out.set_merge(kNoOther);
   }
@@ -109,9 +122,10 @@ std::string in_words(const storage::Bucket& bucket) {
       bucket.policy != PolicyKind::kMap || bucket.ttl_ms == 0 ? ""
       : bucket.rejects_counters                               ? " that rejects counters"
                                                               : " with lasting counters",
-      bucket.policy != PolicyKind::kRedis ? ""
-      : bucket.is_single_partition        ? " with all keys in one partition"
-                                          : " that is sharded over all partitions",
+      bucket.policy != PolicyKind::kRedis     ? ""
+      : bucket.is_single_partition()          ? " with all keys in one partition"
+      : bucket.layout == BucketLayout::kSlots ? " with hash slots"
+                                              : " that is sharded over all partitions",
       bucket.merge.empty()
           ? ""
           : absl::StrCat(" with a merge function of ", bucket.merge.size(), " bytes"));
@@ -137,7 +151,7 @@ absl::Status needs_upgrade(const storage::Bucket& wanted, const std::string& old
 bool is_wanted(const storage::Bucket& wanted, const v1::Bucket& request,
                const storage::Bucket& found) {
   storage::Bucket either = wanted;
-  if (!request.spread()) either.is_single_partition = found.is_single_partition;
+  if (!names_layout(request)) either.layout = found.layout;
   if (!request.lasting_counters()) either.rejects_counters = found.rejects_counters;
   return found == either;
 }
@@ -165,6 +179,10 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
   if (*policy != PolicyKind::kRedis && bucket.spread())
     return absl::InvalidArgumentError(
         "only a bucket of policy redis can be sharded or not; all others are always sharded");
+  if (bucket.slots() && *policy != PolicyKind::kRedis)
+    return absl::InvalidArgumentError("only a bucket of policy redis can have hash slots");
+  if (bucket.slots() && bucket.spread())
+    return absl::InvalidArgumentError("a database is either sharded or has hash slots; choose one");
   if (bucket.lasting_counters() && !is_expiring_map(bucket))
     return absl::InvalidArgumentError("lasting counters go with policy map and a TTL only");
   if (const absl::Status replicas = check_replicas(ring, bucket.n()); !replicas.ok())
@@ -174,7 +192,7 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
                          static_cast<std::int64_t>(bucket.ttl_ms()),
                          bucket.merge(),
                          bucket.n() == ring.n() ? 0 : bucket.n(),
-                         *policy == PolicyKind::kRedis && !bucket.spread(),
+                         requested_layout(bucket, *policy),
                          is_expiring_map(bucket) && !bucket.lasting_counters()};
 }
 
@@ -228,7 +246,8 @@ v1::Bucket to_proto(const storage::Bucket& bucket) {
   out.set_ttl_ms(static_cast<std::uint64_t>(bucket.ttl_ms));
   out.set_merge(bucket.merge);
   out.set_n(bucket.n);
-  out.set_spread(bucket.policy == PolicyKind::kRedis && !bucket.is_single_partition);
+  out.set_spread(bucket.policy == PolicyKind::kRedis && bucket.layout == BucketLayout::kHashed);
+  out.set_slots(bucket.layout == BucketLayout::kSlots);
   if (is_expiring_map(out)) out.set_lasting_counters(!bucket.rejects_counters);
   return out;
 }
@@ -252,9 +271,19 @@ void Buckets::declare(const std::vector<std::string>& names) const {
   const WriterLock lock(mutex_);
   for (const std::string& name : names) {
     storage::Bucket database{PolicyKind::kRedis, name};
-    database.is_single_partition = true;
+    database.layout = BucketLayout::kSingle;
     declared_.push_back(std::move(database));
   }
+}
+
+void Buckets::declare_slots(const std::vector<std::string>& names) const {
+  const WriterLock lock(mutex_);
+  with_slots_ = names;
+}
+
+bool Buckets::is_declared_with_slots(const std::string& name) const {
+  const ReaderLock lock(mutex_);
+  return std::ranges::find(with_slots_, name) != with_slots_.end();
 }
 
 // Beside an older node a database is created sharded, so nothing can be assumed.
@@ -350,8 +379,16 @@ absl::StatusOr<storage::Bucket> Buckets::preview(const v1::Bucket& bucket) const
                             : wanted->policy == PolicyKind::kStrict ? older_node_(Novelty::kStrict)
                                                                     : std::string();
   if (!older.empty()) return needs_upgrade(*wanted, older);
-  if (wanted->is_single_partition && !may_be_single_partition())
-    wanted->is_single_partition = false;
+  if (wanted->is_single_partition() && is_declared_with_slots(wanted->name))
+    wanted->layout = BucketLayout::kSlots;
+  // An older node would take it for a sharded database, and look for its keys in other partitions.
+  if (wanted->layout == BucketLayout::kSlots && ring_.format() < kSlotsFormat)
+    return absl::FailedPreconditionError(absl::StrCat(
+        "a database with hash slots needs disk format ", kSlotsFormat,
+        ", and the cluster has format ", ring_.format(),
+        ". A new cluster gets it once all nodes run, and an older one by `kv cluster upgrade`"));
+  if (wanted->is_single_partition() && !may_be_single_partition())
+    wanted->layout = BucketLayout::kHashed;
   // An older node would store counters all the same, and a backup of them could not be restored.
   if (wanted->rejects_counters && !older_node_(Novelty::kRejectedCounters).empty())
     wanted->rejects_counters = false;
@@ -381,12 +418,17 @@ Task<Buckets::BucketResult> Buckets::find_or_make(v1::Bucket request, Instant de
   }
   if (request.dry_run()) co_return {*bucket};
   const BucketResult made = co_await make_or_join(*bucket, deadline);
+  if (bucket->policy != PolicyKind::kRedis || names_layout(request)) co_return made;
 
-  // A database of the other kind will do, if one is being made or was left half made.
-  const bool is_either = bucket->policy == PolicyKind::kRedis && !request.spread();
-  if (!is_either || !has_code(made.failure, absl::StatusCode::kAborted)) co_return made;
-  bucket->is_single_partition = !bucket->is_single_partition;
-  if (bucket->is_single_partition && !may_be_single_partition()) co_return made;
+  // A database with another layout will do, if one is being made or was left half made.
+  if (!has_code(made.failure, absl::StatusCode::kAborted)) co_return made;
+  const ClientReadReply seen = co_await read(bucket->name, Level::kQuorum, deadline);
+  if (!is_ok(seen)) co_return made;
+  // If the rival has withdrawn its proposal too, the same database is proposed again.
+  const std::optional<Definition> rival = rival_in(seen.items.at(0), *bucket);
+  if (rival.has_value() && rival->bucket.policy == PolicyKind::kRedis)
+    bucket->layout = rival->bucket.layout;
+  if (bucket->is_single_partition() && !may_be_single_partition()) co_return made;
   co_return co_await make_or_join(*bucket, deadline);
 }
 

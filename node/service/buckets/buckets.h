@@ -60,6 +60,10 @@ class Buckets {
   // Names of single-partition Redis databases that exist unless the catalog says otherwise. Before
   // the first request.
   void declare(const std::vector<std::string>& names) const;
+  // Names of Redis databases that get slots unless their creation asks for another layout. Must be
+  // called before the first request.
+  void declare_slots(const std::vector<std::string>& names) const;
+  bool is_declared_with_slots(const std::string& name) const;
 
   // "" means the default one. NOT_FOUND, or why a quorum could not be asked.
   void find(const std::string& name, Instant deadline, BucketDone done) const;
@@ -118,7 +122,7 @@ class Buckets {
   void remember(const Known& found) const;
   std::vector<storage::Bucket> declared() const;
   std::optional<storage::Bucket> declared(const std::string& name) const;
-  // Whether all connected nodes know single-partition databases (storage::Bucket::is_single_partition).
+  // Whether all connected nodes know single-partition databases (BucketLayout::kSingle).
   bool may_be_single_partition() const { return older_node_(Novelty::kWhole).empty(); }
 
   Task<BucketResult> look_up(const std::string& name, Instant deadline) const;  // find(), to await
@@ -159,6 +163,7 @@ class Buckets {
   mutable SharedMutex mutex_;
   mutable std::map<std::string, Known> known_ ABSL_GUARDED_BY(mutex_);
   mutable std::vector<storage::Bucket> declared_ ABSL_GUARDED_BY(mutex_);
+  mutable std::vector<std::string> with_slots_ ABSL_GUARDED_BY(mutex_);
   mutable Mutex making_mutex_;
   mutable std::map<std::string, Making> making_ ABSL_GUARDED_BY(making_mutex_);  // by name
   mutable Mutex limits_mutex_;

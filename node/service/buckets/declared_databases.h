@@ -19,10 +19,12 @@ class DeclaredDatabases {
   // Does nothing while an earlier attempt goes on. A database that exists costs a look into a
   // cache. Failures go to the log.
   void create(const Buckets& buckets, const std::vector<std::string>& ordinary,
-              const std::vector<std::string>& strict);
+              const std::vector<std::string>& strict, const std::vector<std::string>& with_slots);
 
  private:
-  void create_one(const Buckets& buckets, const std::string& name, bool is_strict);
+  enum class Kind { kOrdinary, kStrict, kSlots };
+
+  void create_one(const Buckets& buckets, const std::string& name, Kind kind);
 
   std::atomic<std::size_t> in_creation_ = 0;
   log::Lasting troubles_;  // by database

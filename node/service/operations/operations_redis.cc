@@ -62,7 +62,7 @@ ClientCommand Operations::to_command(const storage::Bucket& bucket, Command args
   const Partition partition = ring_.partition_of(storage::placement_of(all), bucket.n);
   ClientCommand command{
       0, partition, bucket.name, std::move(args), deadline, level_of(level, bucket)};
-  command.is_single_partition = bucket.is_single_partition;
+  command.layout = bucket.layout;
   command.may_be_stale = command.level == Level::kOne;
   if (session.has_value())
     if (const auto needs = session->needs.find(partition); needs != session->needs.end())

@@ -51,7 +51,7 @@ class StoredRedisKeys {
     }
     judged_ = prefix;
     storage::Bucket database{PolicyKind::kRedis, std::string(storage::bucket_of(leaf))};
-    database.is_single_partition = !layout::is_in_sharded_database(leaf);
+    database.layout = storage::layout_of(leaf);
     return KeyView(keyspace_, view_, now, database, storage::collection_of(leaf)).type() !=
            KeyType::kNone;
   }

@@ -71,7 +71,7 @@ TEST_F(BucketContentsTest, ASetIsOneKey) {
 
 TEST_F(BucketContentsTest, CountsAllOfADatabaseThatIsInOnePartition) {
   storage::Bucket database{PolicyKind::kRedis, "redis0"};
-  database.is_single_partition = true;
+  database.layout = BucketLayout::kSingle;
   const storage::Leaf string{{std::string(1, layout::kStringField)}, PolicyKind::kRegister, ""};
   for (int i = 0; i < 6000; ++i)
     put(storage::leaf_key(database, absl::StrCat("k", i), string), "value");

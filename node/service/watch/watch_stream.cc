@@ -78,7 +78,8 @@ void WatchStream::open() {
   };
   if (request_.cluster()) {
     std::vector<Partition> partitions = partitions_of_bucket();
-    if (bucket_.is_single_partition) partitions = {partition_of(storage::keys_of(bucket_, "any"))};
+    if (bucket_.is_single_partition())
+      partitions = {partition_of(storage::keys_of(bucket_, "any"))};
     if (is_of_key) partitions = {partition_of(*range)};
     auto watch = ClusterWatch::open(*range, partitions, request_.token());
     if (!watch.ok()) return begun(watch.status());

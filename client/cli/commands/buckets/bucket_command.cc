@@ -27,6 +27,7 @@ Json bucket_json(const client::Bucket& bucket) {
   json["ttl_ms"] = bucket.ttl.count();
   if (bucket.n > 0) json["n"] = bucket.n;
   if (bucket.spread) json["spread"] = true;
+  if (bucket.slots) json["slots"] = true;
   if (bucket.policy == "map" && bucket.ttl.count() > 0)
     json["lasting_counters"] = bucket.lasting_counters;
   if (bucket.max_bytes > 0) json["max_bytes"] = bucket.max_bytes;
@@ -98,6 +99,8 @@ class BucketCommand : public ClientCommand {
     flags.on(
         "--sharded,--spread", bucket_.spread,
         "For create --policy redis: shard it over all partitions, for data larger than a machine");
+    flags.on("--slots", bucket_.slots,
+             "For create --policy redis: shard it by the hash slots of Redis Cluster");
     flags.on("--lasting-counters", bucket_.lasting_counters,
              "For create --policy map --ttl: accept counters, which never expire");
     flags.parsed(
@@ -142,6 +145,10 @@ class BucketCommand : public ClientCommand {
       return absl::InvalidArgumentError("--n goes with bucket create only");
     if (bucket_.spread && bucket_.policy != "redis")
       return absl::InvalidArgumentError("--sharded goes with bucket create --policy redis only");
+    if (bucket_.slots && bucket_.policy != "redis")
+      return absl::InvalidArgumentError("--slots goes with bucket create --policy redis only");
+    if (bucket_.slots && bucket_.spread)
+      return absl::InvalidArgumentError("--slots and --sharded are different layouts; choose one");
     if (bucket_.lasting_counters && (bucket_.policy != "map" || bucket_.ttl.count() == 0))
       return absl::InvalidArgumentError(
           "--lasting-counters goes with bucket create --policy map --ttl only");
@@ -279,10 +286,13 @@ command.
 --n N: how many nodes hold each key of the bucket. The cluster's configuration
 lists the possible numbers under replicas and bucket_replicas.
 
---sharded (or --spread) puts the keys of a Redis database in all partitions, for
-data larger than a machine. Without it they are in one, and commands on several
-keys are executed in isolation. If the database exists, create without --sharded
-accepts either kind.
+A Redis database is in one partition, so any command may use any keys. For data
+larger than a machine, --slots divides it among all partitions by the hash slots
+of Redis Cluster. The keys of a transaction, a script or a command such as
+RENAME must then share a hash tag. --sharded (or --spread) also uses all
+partitions, but runs commands across them without isolation, and cluster clients
+cannot find a key's node. If the database exists, create without either flag
+accepts any layout.
 
 limit gives a Redis database (redis0 to redis15) a size, like maxmemory of
 Redis. When it is full, it deletes the least recently used keys (allkeys-lru),

@@ -106,6 +106,14 @@ TEST_F(BucketCommand, ShardedIsAlsoCalledSpread) {
   }
 }
 
+TEST_F(BucketCommand, SlotsGoWithPolicyRedisAndNoOtherLayout) {
+  EXPECT_EQ(run({"bucket", "create", "redis0", "--policy", "redis", "--slots"}).code, 0);
+  EXPECT_TRUE(node_.last_bucket().slots());
+  EXPECT_FALSE(node_.last_bucket().dry_run());
+  EXPECT_EQ(run({"bucket", "create", "b", "--policy", "lww", "--slots"}).code, 2);
+  EXPECT_EQ(run({"bucket", "create", "b", "--policy", "redis", "--slots", "--sharded"}).code, 2);
+}
+
 TEST_F(BucketCommand, ANumberOfReplicasGoesAlong) {
   const CliResult made =
       run({"bucket", "create", "logs", "--policy", "lww", "--n", "1", "-o", "json"});

@@ -52,7 +52,7 @@ class BatchResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[BatchResponse.Result, _Mapping]]] = ...) -> None: ...
 
 class Bucket(_message.Message):
-    __slots__ = ["dropped", "dry_run", "eviction", "lasting_counters", "max_bytes", "merge", "n", "name", "pinned_to", "policy", "proposed", "samples", "spread", "ttl_ms", "whole"]
+    __slots__ = ["dropped", "dry_run", "eviction", "lasting_counters", "max_bytes", "merge", "n", "name", "pinned_to", "policy", "proposed", "samples", "slots", "spread", "ttl_ms", "whole"]
     DROPPED_FIELD_NUMBER: _ClassVar[int]
     DRY_RUN_FIELD_NUMBER: _ClassVar[int]
     EVICTION_FIELD_NUMBER: _ClassVar[int]
@@ -65,6 +65,7 @@ class Bucket(_message.Message):
     POLICY_FIELD_NUMBER: _ClassVar[int]
     PROPOSED_FIELD_NUMBER: _ClassVar[int]
     SAMPLES_FIELD_NUMBER: _ClassVar[int]
+    SLOTS_FIELD_NUMBER: _ClassVar[int]
     SPREAD_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     WHOLE_FIELD_NUMBER: _ClassVar[int]
@@ -80,10 +81,11 @@ class Bucket(_message.Message):
     policy: str
     proposed: bool
     samples: _containers.RepeatedScalarFieldContainer[bytes]
+    slots: bool
     spread: bool
     ttl_ms: int
     whole: int
-    def __init__(self, name: _Optional[str] = ..., policy: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., merge: _Optional[str] = ..., samples: _Optional[_Iterable[bytes]] = ..., proposed: bool = ..., n: _Optional[int] = ..., dry_run: bool = ..., dropped: bool = ..., spread: bool = ..., whole: _Optional[int] = ..., max_bytes: _Optional[int] = ..., eviction: _Optional[str] = ..., pinned_to: _Optional[str] = ..., lasting_counters: bool = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., policy: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., merge: _Optional[str] = ..., samples: _Optional[_Iterable[bytes]] = ..., proposed: bool = ..., n: _Optional[int] = ..., dry_run: bool = ..., dropped: bool = ..., spread: bool = ..., whole: _Optional[int] = ..., max_bytes: _Optional[int] = ..., eviction: _Optional[str] = ..., pinned_to: _Optional[str] = ..., lasting_counters: bool = ..., slots: bool = ...) -> None: ...
 
 class Channels(_message.Message):
     __slots__ = ["patterns"]

@@ -13,6 +13,8 @@ Json bucket_json(const v1::Bucket& bucket) {
   if (!bucket.merge().empty()) json["merge"] = bucket.merge();
   if (bucket.policy() == "map" && bucket.ttl_ms() != 0)
     json["lasting_counters"] = !bucket.has_lasting_counters() || bucket.lasting_counters();
+  if (bucket.spread()) json["sharded"] = true;
+  if (bucket.slots()) json["slots"] = true;
   return json;
 }
 
@@ -81,7 +83,8 @@ void get_bucket(const CallPtr& call) {
 
 void put_bucket(const CallPtr& call) {
   Input& in = call->in;
-  Json body = in.body({"policy", "ttl_ms", "replicas", "merge", "samples", "lasting_counters"});
+  Json body = in.body(
+      {"policy", "ttl_ms", "replicas", "merge", "samples", "lasting_counters", "sharded", "slots"});
   const auto number = [&](const std::string& name, std::int64_t most) {
     const std::int64_t value = body.contains(name) ? in.integer(name, body[name]) : 0;
     if (value < 0 || value > most)
@@ -96,6 +99,8 @@ void put_bucket(const CallPtr& call) {
   if (body.contains("merge")) bucket.set_merge(in.string("merge", body["merge"]));
   if (body.contains("lasting_counters"))
     bucket.set_lasting_counters(in.boolean("lasting_counters", body["lasting_counters"]));
+  if (body.contains("sharded")) bucket.set_spread(in.boolean("sharded", body["sharded"]));
+  if (body.contains("slots")) bucket.set_slots(in.boolean("slots", body["slots"]));
   for (const Json& sample : in.array("samples", body["samples"]))
     bucket.add_samples(in.bytes("a sample", sample));
   const auto start = [](const v1::Bucket& request, const Admitted<v1::Bucket>& admitted) {

@@ -1,5 +1,6 @@
 #include "node/api/resp/cluster/primaries.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -20,7 +21,7 @@ void Primaries::start(Options options) {
 // all nodes name the same one.
 void Primaries::find(const RedisCalls& calls, int database, std::function<void(const Node&)> done) {
   storage::Bucket bucket{PolicyKind::kRedis, redis_database(database)};
-  bucket.is_single_partition = true;
+  bucket.layout = BucketLayout::kSingle;
   calls.find_primary(bucket, [this, database, done = std::move(done)](const RedisReply& name) {
     Node primary = name.is_error() || name.text.empty() ? self() : node(name.text);
     if (primary.host.empty()) primary = self();
@@ -50,6 +51,15 @@ std::vector<Primaries::Node> Primaries::near() const {
     each.is_reachable = each.is_self || options_.is_reachable(member.id);
     if (!each.host.empty()) all.push_back(std::move(each));
   }
+  return all;
+}
+
+std::vector<Primaries::Node> Primaries::masters() const {
+  std::vector<Node> all = near();
+  if (all.empty()) return {self()};
+  // A node that was removed from the cluster has no links, and must still send its clients there.
+  if (std::ranges::none_of(all, &Node::is_reachable))
+    for (Node& each : all) each.is_reachable = true;
   return all;
 }
 

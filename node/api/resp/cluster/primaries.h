@@ -44,6 +44,8 @@ class Primaries {
   void find(const RedisCalls& calls, int database, std::function<void(const Node&)> done);
   Node self() const { return node(options_.self); }
   std::vector<Node> near() const;  // the members of this region that have an address
+  // Returns the nodes that can own slots (slot_map.h). At least one of them is reachable.
+  std::vector<Node> masters() const;
 
   std::vector<std::string> listed_names() const;
   void note_name(const std::string& name);  // by which a client has asked

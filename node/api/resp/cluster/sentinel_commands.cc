@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/calls.h"
+#include "node/api/resp/cluster/slot_checks.h"
 #include "node/api/resp/commands/handlers.h"
 #include "node/api/resp/commands/unknown_commands.h"
 #include "node/api/resp/resp.h"
@@ -40,14 +41,20 @@ RedisReply described_master(const Primaries& primaries, const std::string& name,
   return fields;
 }
 
+// Sentinel names the primary of database 0, also to clients that then select another one.
+Task<Primaries::Node> primary_of_first_database(RedisClient& client) {
+  return Task<Primaries::Node>([&client](const Task<Primaries::Node>::Done& done) {
+    client.access().primaries.find(client.calls(), 0, done);
+  });
+}
+
 }  // namespace
 
 Task<Primaries::Node> reported_master(RedisClient& client) {
-  return Task<Primaries::Node>([&client](const Task<Primaries::Node>::Done& done) {
-    if (client.access().mode == RedisMode::kStandalone) return done({.is_self = true});
-    // Sentinel names the primary of database 0, also to clients that then select another one.
-    client.access().primaries.find(client.calls(), 0, done);
-  });
+  const bool has_slots = co_await sees_slot_owners(client);
+  if (has_slots || client.mode() == RedisMode::kStandalone)
+    co_return Primaries::Node{.is_self = true};
+  co_return co_await primary_of_first_database(client);
 }
 
 void handle_role(RedisClient& client, const Args&, const Done& done) {
@@ -70,8 +77,8 @@ void handle_sentinel(RedisClient& client, const Args& args, const Done& done) {
         args, {"GET-MASTER-ADDR-BY-NAME", "MASTER", "MASTERS", "MYID", "REPLICAS", "SENTINELS"}));
   const std::string name = args.size() == 3 ? args[2] : Primaries::kUsualName;
   primaries.note_name(name);
-  const int database = client.access().mode == RedisMode::kStandalone ? client.database().number()
-                                                                      : 0;  // as ROLE does
+  const int database =
+      client.mode() == RedisMode::kStandalone ? client.database().number() : 0;  // as ROLE does
   primaries.find(client.calls(), database, [=, &primaries](const Primaries::Node& primary) {
     if (primary.host.empty()) return done(is_address ? RedisReply{} : array_reply());
     if (is_address) return done(array_reply(primary.host, absl::StrCat(primary.port)));

@@ -7,8 +7,8 @@
 
 namespace kv {
 
-// In standalone mode the result is this node, since every node accepts writes. Sentinel and cluster
-// clients insist on a single master, so in those modes it is the primary of database 0.
+// The result is this node in standalone mode, and in cluster mode if database 0 has slots. Otherwise
+// Sentinel and cluster clients insist on a single master, and it is the primary of database 0.
 // `client` must outlive the task.
 Task<Primaries::Node> reported_master(RedisClient& client);
 

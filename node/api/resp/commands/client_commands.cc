@@ -216,6 +216,22 @@ RedisReply choose_level(RedisClient& client, const Args& args) {
       absl::StrCat("ERR unknown level '", args[2], "': ONE, LOCAL, QUORUM and ALL are known"));
 }
 
+// CLIENT MODE STANDALONE | DEFAULT
+RedisReply choose_mode(RedisClient& client, const std::string& word) {
+  const bool is_default = redis::is_word(word, "DEFAULT");
+  if (!is_default && !redis::is_word(word, "STANDALONE"))
+    return RedisReply::error("ERR CLIENT MODE takes STANDALONE or DEFAULT");
+  client.set_mode(is_default ? client.access().mode : RedisMode::kStandalone);
+  return RedisReply::ok();
+}
+
+// The reply to CLIENT LAYOUT.
+std::string layout_name(const SelectedDatabase& database) {
+  if (database.is_strict()) return "strict";
+  if (database.layout() == BucketLayout::kSlots) return "slots";
+  return database.is_single_partition() ? "single" : "sharded";
+}
+
 // CLIENT REPLY ON | OFF | SKIP
 RedisReply set_replies(RedisClient& client, const Args& args) {
   ReplyMode& mode = client.reply_mode();
@@ -272,6 +288,10 @@ void handle_client(RedisClient& client, const Args& args, const Done& done) {
     return done(client.name().empty() ? RedisReply{} : RedisReply::of(client.name()));
   if (what == "SETNAME" && size == 3) return done(set_client_name(client, args[2]));
   if (what == "LEVEL" && size <= 3) return done(choose_level(client, args));
+  if (what == "MODE" && size == 3) return done(choose_mode(client, args[2]));
+  if (what == "LAYOUT" && size == 2)
+    return client.database().open(
+        done, [&client, done] { done(RedisReply::of(layout_name(client.database()))); });
   if (what == "REPLY" && size == 3) return done(set_replies(client, args));
   if (what == "SETINFO" && size == 4) return done(set_client_library(client, args));
   if (what == "LIST") return list_clients(client, args, done);
@@ -292,9 +312,10 @@ void handle_client(RedisClient& client, const Args& args, const Done& done) {
       size == 3 && (redis::is_word(args[2], "ON") || redis::is_word(args[2], "OFF"));
   if ((what == "NO-EVICT" || what == "NO-TOUCH") && size == 3)
     return done(is_switch ? RedisReply::ok() : redis::syntax_error());
-  done(no_such_subcommand(args, {"ID", "GETNAME", "SETNAME", "SETINFO", "LEVEL", "INFO", "KILL",
-                                 "LIST", "REPLY", "PAUSE", "UNPAUSE", "NO-EVICT", "NO-TOUCH",
-                                 "TRACKING", "TRACKINGINFO", "CACHING", "GETREDIR"}));
+  done(no_such_subcommand(
+      args, {"ID", "GETNAME", "SETNAME", "SETINFO", "LEVEL", "INFO", "KILL", "LIST", "REPLY",
+             "PAUSE", "UNPAUSE", "NO-EVICT", "NO-TOUCH", "TRACKING", "TRACKINGINFO", "CACHING",
+             "GETREDIR", "MODE", "LAYOUT"}));
 }
 
 }  // namespace kv

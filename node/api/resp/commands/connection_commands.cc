@@ -36,7 +36,7 @@ RedisReply greet(RedisClient& client, int protocol, const std::optional<std::str
       {RedisReply::of("server"), RedisReply::of("redis"), RedisReply::of("version"),
        RedisReply::of(redis::kVersion), RedisReply::of("proto"), RedisReply::of(client.protocol()),
        RedisReply::of("id"), RedisReply::of(static_cast<std::int64_t>(client.id())),
-       RedisReply::of("mode"), RedisReply::of(client.access().mode_name()), RedisReply::of("role"),
+       RedisReply::of("mode"), RedisReply::of(client.mode_name()), RedisReply::of("role"),
        RedisReply::of("master"), RedisReply::of("modules"), RedisReply::list(Kind::kArray, {})});
 }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/access.h"
 #include "node/api/resp/auth/needs.h"
+#include "node/api/resp/cluster/slot_checks.h"
 #include "node/api/resp/commands/handlers.h"
 #include "node/api/resp/commands/reply_mode.h"
 #include "node/api/resp/commands/unknown_commands.h"
@@ -63,7 +64,11 @@ RedisReply check_to_queue(RedisClient& client, const Args& args) {
   if (!client.login().is_free() && args[0].starts_with("EVALSHA") &&
       !client.access().scripts.find(args[1]))
     if (RedisReply error = client.login().check_rate(1); error.is_error()) return error;
-  return client.login().check_command(args, database);
+  if (RedisReply error = client.login().check_command(args, database); error.is_error())
+    return error;
+  // EXEC checks the slots again, also for a database that has not been looked up yet.
+  if (database != client.database().number() || !client.database().is_open()) return {};
+  return check_command_slot(client, command_row(args[0]), args);
 }
 
 }  // namespace

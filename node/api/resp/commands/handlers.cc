@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/api/resp/cluster/slot_checks.h"
 #include "node/api/resp/database/multi_key_commands.h"
 #include "node/base/check.h"
 #include "node/redis/executor/strict_commands.h"
@@ -30,6 +31,19 @@ bool needs_multi_key_atomicity(const redis::Command& command) {
                                           : handler_of(command) == &handle_move;
 }
 
+// Runs a command once the selected database has been looked up.
+void run_in_database(RedisClient& client, const redis::Command& row, Args args, Done done) {
+  const bool is_single_key = row.is_single_key(args.size());
+  // A queued command reaches a strict database here if the transaction itself has selected it.
+  if (client.database().is_strict() &&
+      (client.transaction().is_executing() || (!is_single_key && needs_multi_key_atomicity(row))))
+    return done(one_key_only());
+  if (RedisReply error = check_command_slot(client, row, args); error.is_error())
+    return done(std::move(error));
+  if (!is_single_key) return handler_of(row)(client, args, done);
+  client.calls().run(client.database().bucket(), std::move(args), std::move(done));
+}
+
 }  // namespace
 
 const redis::Command& command_row(std::string_view name) {
@@ -53,25 +67,16 @@ CommandHandler* handler_of(const redis::Command& command) {
 
 void run_command(RedisClient& client, Args args, Done done) {
   const redis::Command* row = &command_row(args[0]);
-  const bool is_single_key = row->is_single_key(args.size());
   // RedisCalls checks the permission for a single-key command when it submits the command.
-  if (!is_single_key)
+  if (!row->is_single_key(args.size()))
     if (RedisReply error = client.login().check_command(args, client.database().number());
         error.is_error())
       return done(std::move(error));
   if (!row->has(redis::kUsesDatabase)) return handler_of(*row)(client, args, done);
-  if (client.database().is_open() && !client.transaction().is_executing()) {
-    if (is_single_key)
-      return client.calls().run(client.database().bucket(), std::move(args), std::move(done));
-    if (!client.database().is_strict()) return handler_of(*row)(client, args, done);
-  }
-  client.database().open(done, [&client, args = std::move(args), done, row, is_single_key] {
-    // A queued command reaches a strict database here if the transaction itself has selected it.
-    if (client.database().is_strict() && (client.transaction().is_executing() ||
-                                          (!is_single_key && needs_multi_key_atomicity(*row))))
-      return done(one_key_only());
-    if (is_single_key) return client.calls().run(client.database().bucket(), args, done);
-    return handler_of(*row)(client, args, done);
+  if (client.database().is_open())
+    return run_in_database(client, *row, std::move(args), std::move(done));
+  client.database().open(done, [&client, args = std::move(args), done, row] {
+    run_in_database(client, *row, args, done);
   });
 }
 

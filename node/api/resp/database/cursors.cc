@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
 #include "node/api/resp/calls.h"
 #include "node/base/hash.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/redis/glob.h"
 #include "node/redis/key/names.h"
 #include "node/runtime/shard/clock.h"
@@ -16,11 +18,15 @@ namespace {
 
 using KeyPage = RedisCalls::KeyPage;
 
+// The number of different digests of a node's partitions.
+constexpr std::uint64_t kOwnershipDigests = 4096;
+
 // The cursors below `partitions` stand for the beginnings of the partitions.
-std::uint64_t cursor_at(std::uint32_t partition, const std::string& after,
-                        std::uint32_t partitions) {
+std::uint64_t cursor_at(const storage::Bucket& database, std::uint32_t partition,
+                        const std::string& after, std::uint32_t partitions) {
   if (after.empty()) return partition;
-  const std::uint64_t hashes = redis::kCursorLimit / partitions - 1;
+  const std::uint64_t digests = database.layout == BucketLayout::kSlots ? kOwnershipDigests : 1;
+  const std::uint64_t hashes = redis::kCursorLimit / digests / partitions - 1;
   return (1 + stable_hash(after) % hashes) * partitions + partition;
 }
 
@@ -37,7 +43,7 @@ std::size_t page_size_of(const Cursors::Scan& scan) {
 Task<RedisReply> ask_shared_cursors(const RedisCalls& calls, const Shards& shards,
                                     const Cursors::Scan& scan, const redis::Args& next) {
   constexpr std::int64_t kPatienceMs = 1000;
-  const storage::Bucket bucket{PolicyKind::kRedis, "cursors of Redis clients"};
+  const storage::Bucket bucket{PolicyKind::kRedis, layout::kCursorsBucket};
   ClientCommand command;
   command.partition = calls.partition_of(bucket, scan.database.name);
   command.database = bucket.name;
@@ -61,7 +67,7 @@ Task<RedisReply> search_cursor(const RedisCalls& calls, Cursors::Scan scan, std:
     if (page.error.is_error()) co_return page.error;
     for (const RedisCalls::Found& key : page.keys) {
       std::string stored = redis::stored_key(key.name);
-      if (cursor_at(partition, stored, partitions) == scan.cursor)
+      if (cursor_at(scan.database, partition, stored, partitions) == scan.cursor)
         co_return RedisReply::of(std::move(stored));
     }
   }
@@ -129,7 +135,7 @@ Task<Cursors::Start> Cursors::find_start(const RedisCalls& calls, const Shards& 
 std::uint64_t Cursors::issue(const RedisCalls& calls, const Shards& shards, const Scan& scan,
                              const Position& next) {
   const std::uint32_t partitions = calls.partitions(scan.database);
-  const std::uint64_t cursor = cursor_at(next.partition, next.after, partitions);
+  const std::uint64_t cursor = cursor_at(scan.database, next.partition, next.after, partitions);
   if (cursor >= partitions) {
     keep(cursor, next.after);
     const redis::Args shared{std::to_string(cursor), next.after};
@@ -139,6 +145,14 @@ std::uint64_t Cursors::issue(const RedisCalls& calls, const Shards& shards, cons
 }
 
 Task<RedisReply> Cursors::next_page(const RedisCalls& calls, const Shards& shards, Scan scan) {
+  std::uint64_t digests = 1;
+  std::uint64_t digest = 0;
+  if (calls.sees_owned_only(scan.database)) {
+    digests = kOwnershipDigests;
+    digest = stable_hash(absl::StrJoin(calls.visible_partitions(scan.database), " ")) % digests;
+  }
+  scan.cursor = scan.cursor % digests == digest ? scan.cursor / digests : 0;
+
   const Start start = co_await find_start(calls, shards, scan);
   if (start.error.is_error()) co_return start.error;
   const std::string prefix = prefix_of_scan(scan);
@@ -149,7 +163,8 @@ Task<RedisReply> Cursors::next_page(const RedisCalls& calls, const Shards& shard
   while (!end_at_live_key(calls, scan.database, page) && start.has_searched)
     page = co_await calls.page_after(scan.database, page, prefix);
   if (page.error.is_error()) co_return page.error;
-  const std::uint64_t next = page.has_more ? issue(calls, shards, scan, page.next) : 0;
+  const std::uint64_t next =
+      page.has_more ? issue(calls, shards, scan, page.next) * digests + digest : 0;
   co_return reply_to_scan(next, page, scan.words);
 }
 

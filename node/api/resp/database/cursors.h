@@ -1,6 +1,10 @@
 // The cursors of SCAN. A cursor holds a partition, and a hash of the key after which the scan continues.
 // A node looks that key up in its own cache, then in one that the nodes of its region share, and
 // then searches the partition. If the key is gone too, the partition is scanned again.
+//
+// A scan of only the node's own slots (cluster/slot_owners.h) also has a digest of those in its cursor.
+// It starts again if they have changed, because it may have passed a partition that the node has gained.
+//
 // Thread-safe.
 #pragma once
 

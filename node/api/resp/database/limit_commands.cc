@@ -51,13 +51,13 @@ Task<DatabaseUsage> usage_of(RedisClient& client, redis::SizeLimit limit) {
           });
         };
         for (std::uint32_t place = 0; place < partitions; ++place) {
-          ClientCommand command{.partition = database.is_single_partition
+          ClientCommand command{.partition = database.is_single_partition()
                                                  ? client.calls().partition_of(database, "")
                                                  : Partition{static_cast<std::uint16_t>(place)},
                                 .database = database.name,
                                 .args = {redis::kCountBytes, ""},
                                 .deadline = after_ms(monotonic_now(), kUsageWithinMs),
-                                .is_single_partition = database.is_single_partition,
+                                .layout = database.layout,
                                 .is_paced = true};
           submit_command(client.access().nodes.shards, std::move(command), add);
         }

@@ -96,7 +96,7 @@ TEST_F(NewDatabase, ThatIsDeclaredBecomesNoOtherKindAndIsNotDropped) {
   std::promise<bool> is_sharded;
   buckets.find("redis2", after_ms(monotonic_now(), 60'000),
                [&](const storage::Bucket& found, const v1::Failure& failure) {
-                 is_sharded.set_value(failure.code() == 0 && !found.is_single_partition);
+                 is_sharded.set_value(failure.code() == 0 && !found.is_single_partition());
                });
   EXPECT_TRUE(is_sharded.get_future().get()) << "what exists stays as it is";
   EXPECT_EQ(try_create(1, "strict"), absl::StatusCode::kAlreadyExists);
@@ -111,7 +111,7 @@ TEST_F(NewDatabase, ThatIsDeclaredBecomesNoOtherKindAndIsNotDropped) {
   std::promise<bool> found;
   undeclared.buckets().find("redis1", after_ms(monotonic_now(), 30'000),
                             [&](const storage::Bucket& bucket, const v1::Failure&) {
-                              found.set_value(bucket.is_single_partition);
+                              found.set_value(bucket.is_single_partition());
                             });
   EXPECT_TRUE(found.get_future().get()) << "it is in the catalog now";
 }

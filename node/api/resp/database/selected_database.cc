@@ -11,7 +11,7 @@ std::uint64_t SelectedDatabase::current_stamp() const {
 
 storage::Bucket SelectedDatabase::bucket() const {
   storage::Bucket database{is_strict_ ? PolicyKind::kStrict : PolicyKind::kRedis, name()};
-  database.is_single_partition = is_single_partition_;
+  database.layout = layout_;
   return database;
 }
 
@@ -20,7 +20,7 @@ void SelectedDatabase::open(const RedisCalls::Done& done, std::function<void()> 
   calls_.open(name(), [this, done, stamp = current_stamp(), then = std::move(then)](
                           const storage::Bucket& database, bool exists, RedisReply error) {
     if (error.is_error() || info_.has_ended) return done(std::move(error));
-    is_single_partition_ = database.is_single_partition;
+    layout_ = database.layout;
     is_strict_ = database.policy == PolicyKind::kStrict;
     opened_stamp_ = exists ? stamp : 0;
     then();

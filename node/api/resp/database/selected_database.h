@@ -1,7 +1,7 @@
 // SelectedDatabase: the database that a client has chosen with SELECT.
 //
 // A database is a bucket, which can be created or dropped at any time. This class caches the
-// bucket's kind (strict or not, in one partition or sharded) until the catalog changes.
+// bucket's kind (strict or not, and its layout) until the catalog changes.
 #pragma once
 
 #include <atomic>
@@ -32,11 +32,12 @@ class SelectedDatabase {
   // calls `done` with the error if the lookup fails, or with null if the connection has ended.
   void open(const RedisCalls::Done& done, std::function<void()> then);
 
-  // These three describe the bucket that open() found last. If there was none, they describe the
+  // These describe the bucket that open() found last. If there was none, they describe the
   // bucket that the first write will create.
   storage::Bucket bucket() const;
   bool is_strict() const { return is_strict_; }
-  bool is_single_partition() const { return is_single_partition_; }
+  BucketLayout layout() const { return layout_; }
+  bool is_single_partition() const { return layout_ == BucketLayout::kSingle; }
 
  private:
   // Combines the catalog's version and the database number into one value, which is never 0.
@@ -48,7 +49,7 @@ class SelectedDatabase {
   int number_ = 0;
   std::atomic<std::uint64_t> opened_stamp_{
       0};  // The last lookup's stamp, or 0 if it found nothing.
-  std::atomic<bool> is_single_partition_{false};
+  std::atomic<BucketLayout> layout_{BucketLayout::kHashed};
   std::atomic<bool> is_strict_{false};
 };
 

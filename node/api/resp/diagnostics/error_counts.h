@@ -50,10 +50,10 @@ class ErrorCounts {
   mutable Mutex mutex_;
   std::map<std::string, std::uint64_t> by_word_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, std::uint64_t> since_start_ ABSL_GUARDED_BY(mutex_) = {
-      {"ERR", 0},      {"EXECABORT", 0}, {"LOADING", 0},    {"MISCONF", 0},
-      {"NOAUTH", 0},   {"NOPERM", 0},    {"NOREPLICAS", 0}, {"NOSCRIPT", 0},
-      {"OOM", 0},      {"PARTIAL", 0},   {"THROTTLED", 0},  {"TIMEOUT", 0},
-      {"TRYAGAIN", 0}, {"WRONGPASS", 0}, {"WRONGTYPE", 0},  {"other", 0}};
+      {"ERR", 0},       {"EXECABORT", 0},  {"LOADING", 0},  {"MISCONF", 0},   {"NOAUTH", 0},
+      {"NOPERM", 0},    {"NOREPLICAS", 0}, {"NOSCRIPT", 0}, {"OOM", 0},       {"PARTIAL", 0},
+      {"THROTTLED", 0}, {"TIMEOUT", 0},    {"TRYAGAIN", 0}, {"WRONGPASS", 0}, {"WRONGTYPE", 0},
+      {"CROSSSLOT", 0}, {"MOVED", 0},      {"other", 0}};
   std::uint64_t all_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

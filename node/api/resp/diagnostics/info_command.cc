@@ -160,7 +160,7 @@ std::string server_section(RedisClient& client) {
   const std::int64_t uptime_s = elapsed_us(access.started, monotonic_now()) / 1'000'000;
   return absl::StrCat(
       "redis_version:", redis::kVersion, "\r\ndunlin_version:", access.version,
-      "\r\ndunlin_node:", access.node, "\r\nredis_mode:", access.mode_name(),
+      "\r\ndunlin_node:", access.node, "\r\nredis_mode:", client.mode_name(),
       "\r\nos:Linux\r\narch_bits:", 8 * sizeof(void*), "\r\nprocess_id:", getpid(),
       "\r\nrun_id:", access.run_id, "\r\nserver_time_usec:", wall_now().ms * 1000, "\r\ntcp_port:",
       client.info().local_address.substr(client.info().local_address.rfind(':') + 1),
@@ -202,7 +202,8 @@ Task<RedisReply> collect_info(RedisClient& client, Args args) {
   Primaries::Node master;
   if (text.wants("replication")) master = co_await reported_master(client);
   RedisCalls::Counts counts;
-  if (text.names("keyspace"))
+  // The recent counts follow the node's mode, in which they may cover only its own slots.
+  if (text.names("keyspace") || (text.wants("keyspace") && client.mode() != access.mode))
     counts = co_await client.calls().count_all(false);
   else if (text.wants("keyspace"))
     counts = co_await access.recent_counts.get();
@@ -229,7 +230,7 @@ Task<RedisReply> collect_info(RedisClient& client, Args args) {
   if (text.begin("Errorstats")) text.add(access.errors.lines());
   if (text.begin("Latencystats", false)) text.add(access.counts.latency_lines());
   if (text.begin("Cluster"))
-    text.add("cluster_enabled", access.mode == RedisMode::kCluster ? 1 : 0);
+    text.add("cluster_enabled", client.mode() == RedisMode::kCluster ? 1 : 0);
   if (text.begin("Keyspace")) add_keyspace(text, counts, client.login());
   co_return text.take();
 }

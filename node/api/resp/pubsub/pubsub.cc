@@ -100,6 +100,11 @@ std::string PubSub::event_classes() const {
   return classes_.letters();
 }
 
+void PubSub::set_event_filter(EventFilter filter) {
+  const MutexLock lock(mutex_);
+  event_filter_ = std::move(filter);
+}
+
 void PubSub::on_missed(Missed missed) {
   const MutexLock lock(mutex_);
   missed_ = std::move(missed);
@@ -166,6 +171,7 @@ void PubSub::tell_key_event(const std::string& payload) const {
   if (!database.has_value()) return;
   tracking_.note_event(*database, event);
   if (!classes_.has_event(event.name)) return;
+  if (event_filter_ && !event_filter_(*database, event.key)) return;
   if (classes_.has('K'))
     hand_out(absl::StrCat("__keyspace@", *database, "__:", event.key), event.name);
   if (classes_.has('E'))

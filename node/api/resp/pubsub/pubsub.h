@@ -55,6 +55,9 @@ class PubSub {
   // Precondition: they mean something (Classes::set).
   void set_event_classes(const std::string& letters);
   std::string event_classes() const;
+  // Subscribers get only the keyspace events that pass the filter. Null lets all of them pass.
+  using EventFilter = std::function<bool(int database, std::string_view key)>;
+  void set_event_filter(EventFilter filter);
 
   // Publications of another node were lost. `Missed` gets the clients that they may have been for.
   using Missed = std::function<void(const std::set<std::uint64_t>& clients)>;
@@ -91,6 +94,7 @@ class PubSub {
   std::array<std::map<std::string, Clients>, kSpaces.size()> spaces_ ABSL_GUARDED_BY(mutex_);
   mutable Tracking tracking_;
   Missed missed_ ABSL_GUARDED_BY(mutex_);
+  EventFilter event_filter_ ABSL_GUARDED_BY(mutex_);
   Hear hear_ ABSL_GUARDED_BY(mutex_);
   redis::key_events::Classes classes_ ABSL_GUARDED_BY(mutex_);
   static constexpr std::int64_t kListenMs = 20'000;

@@ -10,6 +10,7 @@
 #include "node/api/resp/auth/login.h"
 #include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/cluster/slot_checks.h"
 #include "node/api/resp/commands/handlers.h"
 #include "node/api/resp/commands/unknown_commands.h"
 #include "node/api/resp/pubsub/pubsub.h"
@@ -27,12 +28,15 @@ using Done = RedisCalls::Done;
 using Kind = RedisReply::Kind;
 
 // PUBSUB NUMSUB channel ... A channel that the user may not see has no subscribers.
-Task<RedisReply> count_subscribers(Subscribers& subscribers, const RedisLogin& login,
-                                   redis::Args args, PubSub::Space space) {
+Task<RedisReply> count_subscribers(RedisClient& client, redis::Args args, PubSub::Space space) {
+  // Cluster clients add up the counts of all masters.
+  const bool is_local = co_await sees_slot_owners(client);
   std::vector<RedisReply> items;
   for (std::size_t i = 2; i < args.size(); ++i) {
     Task<std::size_t> counting([&](const Subscribers::Done& done) {
-      login.may_see(args[i], false) ? subscribers.count(args[i], done, space) : done(0);
+      if (!client.login().may_see(args[i], false)) return done(0);
+      if (is_local) return done(client.access().pubsub.subscribers(args[i], space));
+      client.access().subscribers.count(args[i], done, space);
     });
     const std::size_t count = co_await counting;
     items.push_back(RedisReply::of(args[i]));
@@ -88,7 +92,7 @@ void handle_pubsub(RedisClient& client, const Args& args, const Done& done) {
   if (what != "NUMSUB" && what != "SHARDNUMSUB")
     return done(
         no_such_subcommand(args, {"CHANNELS", "NUMPAT", "NUMSUB", "SHARDCHANNELS", "SHARDNUMSUB"}));
-  count_subscribers(client.access().subscribers, client.login(), args, space).start(done);
+  count_subscribers(client, args, space).start(done);
 }
 
 }  // namespace kv

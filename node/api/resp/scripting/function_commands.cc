@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/cluster/slot_checks.h"
 #include "node/api/resp/commands/handlers.h"
 #include "node/api/resp/commands/unknown_commands.h"
 #include "node/api/resp/scripting/function_store.h"
@@ -40,9 +41,16 @@ RedisReply too_many_function_arguments(const redis::Args& args) {
 
 // ---- Changes ------------------------------------------------------------------------------------
 
+// Cluster clients send each change to every master, but all nodes share the libraries. So for those
+// clients (`may_repeat`), a change that has already been made succeeds.
+bool is_loaded(const Libraries& all, const scripts::FunctionLibrary& library) {
+  const auto found = all.find(library.name);
+  return found != all.end() && found->second->source == library.source;
+}
+
 // FUNCTION LOAD [REPLACE] source
-Task<RedisReply> load_library(FunctionStore& store, FunctionStore::Client client,
-                              redis::Args args) {
+Task<RedisReply> load_library(FunctionStore& store, FunctionStore::Client client, redis::Args args,
+                              bool may_repeat) {
   for (std::size_t i = 2; i + 1 < args.size(); ++i)
     if (!redis::is_word(args[i], "REPLACE"))
       co_return RedisReply::error("ERR Unknown option given: " + args[i].substr(0, 128));
@@ -53,6 +61,7 @@ Task<RedisReply> load_library(FunctionStore& store, FunctionStore::Client client
   if (error.is_error()) co_return error;
   const FunctionStore::Library library = given.begin()->second;
   const FunctionStore::Edit add = [&](Libraries& all) {
+    if (may_repeat && is_loaded(all, *library)) return RedisReply::of(library->name);
     if (!all.insert_or_assign(library->name, library).second && !replaces)
       return RedisReply::error(absl::StrCat("ERR Library '", library->name, "' already exists"));
     return RedisReply::of(library->name);
@@ -78,7 +87,7 @@ RedisReply read_library_payload(std::string_view payload, std::vector<std::strin
 
 // FUNCTION RESTORE payload [APPEND | REPLACE | FLUSH]
 Task<RedisReply> restore_libraries(FunctionStore& store, FunctionStore::Client client,
-                                   redis::Args args) {
+                                   redis::Args args, bool may_repeat) {
   if (args.size() > 4) co_return too_many_function_arguments(args);
   const std::string how = args.size() == 4 ? absl::AsciiStrToUpper(args[3]) : "APPEND";
   if (how != "APPEND" && how != "REPLACE" && how != "FLUSH")
@@ -91,16 +100,19 @@ Task<RedisReply> restore_libraries(FunctionStore& store, FunctionStore::Client c
   if (error.is_error()) co_return error;
   const FunctionStore::Edit add = [&](Libraries& all) {
     if (how == "FLUSH") all.clear();
-    for (const auto& [name, library] : given)
+    for (const auto& [name, library] : given) {
+      if (may_repeat && is_loaded(all, *library)) continue;
       if (!all.insert_or_assign(name, library).second && how == "APPEND")
         return RedisReply::error(absl::StrCat("ERR Library ", name, " already exists"));
+    }
     return RedisReply::ok();
   };
   co_return co_await store.change(client, add);
 }
 
-RedisReply delete_library(const redis::Args& args, Libraries& all) {
-  return all.erase(args[2]) == 1 ? RedisReply::ok() : RedisReply::error("ERR Library not found");
+RedisReply delete_library(bool may_repeat, const redis::Args& args, Libraries& all) {
+  return all.erase(args[2]) == 1 || may_repeat ? RedisReply::ok()
+                                               : RedisReply::error("ERR Library not found");
 }
 
 RedisReply flush_libraries(const redis::Args& args, Libraries& all) {
@@ -176,9 +188,8 @@ RedisReply count_libraries(const redis::Args&, const FunctionStore::Snapshot& al
                            RedisReply::list(Kind::kMap, {RedisReply::of("LUA"), counts})});
 }
 
-}  // namespace
-
-void handle_function(RedisClient& client, const Args& args, const Done& done) {
+void run_function_subcommand(RedisClient& client, const Args& args, bool may_repeat,
+                             const Done& done) {
   FunctionStore& store = client.access().functions;
   const FunctionStore::Client me = as_function_client(client);
   const auto change = [&](auto edit) { store.change(me, std::bind_front(edit, args)).start(done); };
@@ -188,9 +199,12 @@ void handle_function(RedisClient& client, const Args& args, const Done& done) {
     });
   };
   const std::string what = absl::AsciiStrToUpper(args[1]);
-  if (what == "LOAD" && args.size() > 2) return load_library(store, me, args).start(done);
-  if (what == "RESTORE" && args.size() > 2) return restore_libraries(store, me, args).start(done);
-  if (what == "DELETE" && args.size() == 3) return change(delete_library);
+  if (what == "LOAD" && args.size() > 2)
+    return load_library(store, me, args, may_repeat).start(done);
+  if (what == "RESTORE" && args.size() > 2)
+    return restore_libraries(store, me, args, may_repeat).start(done);
+  if (what == "DELETE" && args.size() == 3)
+    return change(std::bind_front(delete_library, may_repeat));
   if (what == "FLUSH") return change(flush_libraries);
   if (what == "LIST") return ask(list_libraries);
   if (what == "DUMP" && args.size() == 2) return ask(dump_libraries);
@@ -199,6 +213,14 @@ void handle_function(RedisClient& client, const Args& args, const Done& done) {
     return done(RedisReply::error("NOTBUSY No scripts in execution right now."));
   done(no_such_subcommand(args,
                           {"DELETE", "DUMP", "FLUSH", "KILL", "LIST", "LOAD", "RESTORE", "STATS"}));
+}
+
+}  // namespace
+
+void handle_function(RedisClient& client, const Args& args, const Done& done) {
+  sees_slot_owners(client).start([&client, args, done](bool may_repeat) {
+    run_function_subcommand(client, args, may_repeat, done);
+  });
 }
 
 void handle_fcall(RedisClient& client, const Args& args, const Done& done) {
