@@ -161,7 +161,7 @@ std::string OneDatabase::answered(const ClientCommandReply& reply) {
     asked.is_known = true;
     asked.answer = as_one_server(reply.reply);
     const Partition partition = stretches_[found.mapped().stretch].partition;
-    if (reply.wrote.counter > 0) primaries_[partition] = reply.at.value;
+    if (reply.wrote.counter > 0) primary_ = primaries_[partition] = reply.at.value;
     if (reply.wrote.counter > 0 && reply.is_elsewhere)
       connection.seen[partition].add_run({reply.wrote.actor, 1, reply.wrote.counter});
     return absl::StrCat("answer of n", reply.at.value + 1, " to ", check::in_words(asked));

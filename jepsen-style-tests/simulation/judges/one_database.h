@@ -100,7 +100,8 @@ class OneDatabase {
   std::map<std::uint64_t, Place> under_way_;         // by request
   std::vector<Stretch> stretches_;
   std::uint64_t values_ = 0;
-  std::map<Partition, std::size_t> primaries_;  // The node that made the last write.
+  std::size_t primary_ = 0;
+  std::map<Partition, std::size_t> primaries_;  // Like primary(), for each partition.
   Instant partitioned_until_;  // with the time that the sides need to agree on one primary
   Instant may_fail_until_;     // a command that is sent before
   std::optional<std::size_t> leaving_;
