@@ -251,6 +251,9 @@ class Data(unittest.TestCase):
         self.ask("GET", "greatest", status=404)
         definition = {"policy": "map", "ttl_ms": 5000, "lasting_counters": True}
         self.assertEqual(self.ask("PUT", "lasting", definition).json, definition | {"name": "lasting"})
+        for layout in ("sharded", "slots"):
+            definition = {"policy": "redis", layout: True}
+            self.assertEqual(self.ask("PUT", layout, definition).json, definition | {"name": layout})
 
     def test_bad_input_changes_nothing(self):
         self.ask("PUT", "expiring", {"policy": "map", "ttl_ms": 10**7})
