@@ -174,7 +174,7 @@ RedisReply restore_payload(Call& call) {
 std::vector<Command> dump_commands() {
   return {
       {"DUMP", 2, kRead, dump_payload},
-      {"RESTORE", -4, kReadModifyWrite | kSetsFieldTtls, restore_payload},
+      {"RESTORE", -4, kWrite | kSetsFieldTtls, restore_payload},
   };
 }
 

@@ -206,8 +206,7 @@ void run(const Runner& runner, const Args& args, const Done& done) {
 
 std::vector<Command> sort_commands() {
   return {
-      {"SORT", -2, kReadModifyWrite | kReadsFirstKey | kKeyPatterns, run, kKeyAndStore,
-       "sortstore"},
+      {"SORT", -2, kWrite | kReadsFirstKey | kKeyPatterns, run, kKeyAndStore, "sortstore"},
       {"SORT_RO", -2, kRead | kKeyPatterns, run, kOneKey},
   };
 }

@@ -188,9 +188,9 @@ std::vector<Command> field_ttl_commands() {
       {"HEXPIRETIME", -5, kRead, httl<1000, true>},
       {"HPEXPIRETIME", -5, kRead, httl<1, true>},
       {"HPERSIST", -5, kWrite | kAddsNoData, hpersist},
-      {"HGETDEL", -5, kReadModifyWrite | kFreesSpace, hgetdel, "hdel"},
-      {"HGETEX", -5, kReadModifyWrite | kAddsNoData | kSetsFieldTtls, hgetex, "hexpire"},
-      {"HSETEX", -6, kReadModifyWrite | kSetsFieldTtls, hsetex, "hexpire"},
+      {"HGETDEL", -5, kWrite | kFreesSpace, hgetdel, "hdel"},
+      {"HGETEX", -5, kWrite | kAddsNoData | kSetsFieldTtls, hgetex, "hexpire"},
+      {"HSETEX", -6, kWrite | kSetsFieldTtls, hsetex, "hexpire"},
   };
 }
 

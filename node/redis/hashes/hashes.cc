@@ -171,7 +171,7 @@ std::vector<Command> hash_commands() {
       {"HMGET", -3, kRead, hmget},
       {"HSET", -4, kWrite, hset},
       {"HMSET", -4, kWrite, hmset, "hset"},
-      {"HSETNX", 4, kReadModifyWrite, hsetnx, "hset"},
+      {"HSETNX", 4, kWrite, hsetnx, "hset"},
       {"HEXISTS", 3, kRead, hexists},
       {"HSTRLEN", 3, kRead, hstrlen},
       {"HDEL", -3, kWrite | kFreesSpace, hdel},
@@ -181,8 +181,8 @@ std::vector<Command> hash_commands() {
       {"HLEN", 2, kRead, hlen},
       {"HSCAN", -3, kRead, hscan},
       {"HRANDFIELD", -2, kRead, hrandfield},
-      {"HINCRBY", 4, kReadModifyWrite, hincrby},
-      {"HINCRBYFLOAT", 4, kReadModifyWrite, hincrbyfloat},
+      {"HINCRBY", 4, kWrite, hincrby},
+      {"HINCRBYFLOAT", 4, kWrite, hincrbyfloat},
   };
 }
 

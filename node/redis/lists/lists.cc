@@ -77,8 +77,8 @@ std::vector<std::string> free_positions(Key& key, bool at_end, std::size_t count
   std::vector<std::string> found;
   const Order& order = key.list().positions();
   for (std::size_t i = 0; i < order.size() && found.size() < count; ++i) {
-    const std::string& position = order.at(at_end ? order.size() - 1 - i : i).name;
-    if (!key.list().is_reserved(position)) found.push_back(position);
+    std::string position = order.at(at_end ? order.size() - 1 - i : i).name;
+    if (!key.list().is_reserved(position)) found.push_back(std::move(position));
   }
   return found;
 }
@@ -94,7 +94,9 @@ RedisReply reserve(Call& call) {
                                          RedisReply::of(call.key.list().get(found.front()))});
 }
 RedisReply remove_reserved(Call& call) {
-  if (call.key.list().positions().score_of(call.args[2]).has_value())
+  const Order& order = call.key.list().positions();
+  const std::size_t rank = order.count_before(0, call.args[2]);
+  if (rank < order.size() && order.at(rank).name == call.args[2])
     remove_positions(call.key, {call.args[2]});
   call.key.list().reserve(call.args[2], 0);
   return RedisReply::ok();
@@ -285,22 +287,22 @@ std::vector<Command> list_commands() {
       {"RPUSH", -3, kWrite, rpush},
       {"LPUSHX", -3, kWrite, lpushx, "lpush"},
       {"RPUSHX", -3, kWrite, rpushx, "rpush"},
-      {"LPOP", -2, kReadModifyWrite | kFreesSpace, lpop},
-      {"RPOP", -2, kReadModifyWrite | kFreesSpace, rpop},
+      {"LPOP", -2, kWrite | kFreesSpace, lpop},
+      {"RPOP", -2, kWrite | kFreesSpace, rpop},
       {"LLEN", 2, kRead, llen},
       {"LRANGE", 4, kRead, lrange},
       {"LINDEX", 3, kRead, lindex},
       {"LPOS", -3, kRead, lpos},
       {"LSET", 4, kWrite, lset},
       {"LINSERT", 5, kWrite, linsert},
-      {"LREM", 4, kReadModifyWrite | kFreesSpace, lrem},
+      {"LREM", 4, kWrite | kFreesSpace, lrem},
       {"LTRIM", 4, kWrite | kFreesSpace, ltrim},
       {kPutBackLeft, -3, kWrite | kFreesSpace, lpush},
       {kPutBackRight, -3, kWrite | kFreesSpace, rpush},
       {kReplaceList, -3, kWrite, replace_list, "sortstore"},
-      {kReserve, 3, kReadModifyWrite | kNoEvent | kAddsNoData, reserve},
-      {kRemoveReserved, 3, kReadModifyWrite | kPreauthorized | kFreesSpace, remove_reserved},
-      {kFreeReserved, 3, kReadModifyWrite | kNoEvent | kPreauthorized | kFreesSpace, free_reserved},
+      {kReserve, 3, kWrite | kNoEvent | kAddsNoData, reserve},
+      {kRemoveReserved, 3, kWrite | kPreauthorized | kFreesSpace, remove_reserved},
+      {kFreeReserved, 3, kWrite | kNoEvent | kPreauthorized | kFreesSpace, free_reserved},
   };
 }
 

@@ -316,21 +316,21 @@ void take_any_atomically(const Runner& runner, const Args& args, const Waiting& 
 
 std::vector<Command> move_commands() {
   return {
-      {"RENAME", 3, kReadModifyWrite | kAddsNoData, rename, kTwoKeys, "rename_to"},
-      {"RENAMENX", 3, kReadModifyWrite | kAddsNoData, rename, kTwoKeys, "rename_to"},
-      {"COPY", -3, kReadModifyWrite | kReadsFirstKey, copy, kTwoKeys, "copy_to"},
-      {"LMOVE", 5, kReadModifyWrite, move_element, kTwoKeys},
-      {"RPOPLPUSH", 3, kReadModifyWrite, move_element, kTwoKeys},
-      {"LMPOP", -4, kReadModifyWrite | kFreesSpace, pop_any, kCountedKeys},
-      {"ZMPOP", -4, kReadModifyWrite | kFreesSpace, pop_any, kCountedKeys},
-      {"BLPOP", -3, kReadModifyWrite | kBlocking | kFreesSpace, take_at_once, kKeysAndTimeout},
-      {"BRPOP", -3, kReadModifyWrite | kBlocking | kFreesSpace, take_at_once, kKeysAndTimeout},
-      {"BLMOVE", 6, kReadModifyWrite | kBlocking, take_at_once, kTwoKeys},
-      {"BRPOPLPUSH", 4, kReadModifyWrite | kBlocking, take_at_once, kTwoKeys},
-      {"BLMPOP", -5, kReadModifyWrite | kBlocking | kFreesSpace, take_at_once, kWordAndCountedKeys},
-      {"BZPOPMIN", -3, kReadModifyWrite | kBlocking | kFreesSpace, take_at_once, kKeysAndTimeout},
-      {"BZPOPMAX", -3, kReadModifyWrite | kBlocking | kFreesSpace, take_at_once, kKeysAndTimeout},
-      {"BZMPOP", -5, kReadModifyWrite | kBlocking | kFreesSpace, take_at_once, kWordAndCountedKeys},
+      {"RENAME", 3, kWrite | kAddsNoData, rename, kTwoKeys, "rename_to"},
+      {"RENAMENX", 3, kWrite | kAddsNoData, rename, kTwoKeys, "rename_to"},
+      {"COPY", -3, kWrite | kReadsFirstKey, copy, kTwoKeys, "copy_to"},
+      {"LMOVE", 5, kWrite, move_element, kTwoKeys},
+      {"RPOPLPUSH", 3, kWrite, move_element, kTwoKeys},
+      {"LMPOP", -4, kWrite | kFreesSpace, pop_any, kCountedKeys},
+      {"ZMPOP", -4, kWrite | kFreesSpace, pop_any, kCountedKeys},
+      {"BLPOP", -3, kWrite | kBlocking | kFreesSpace, take_at_once, kKeysAndTimeout},
+      {"BRPOP", -3, kWrite | kBlocking | kFreesSpace, take_at_once, kKeysAndTimeout},
+      {"BLMOVE", 6, kWrite | kBlocking, take_at_once, kTwoKeys},
+      {"BRPOPLPUSH", 4, kWrite | kBlocking, take_at_once, kTwoKeys},
+      {"BLMPOP", -5, kWrite | kBlocking | kFreesSpace, take_at_once, kWordAndCountedKeys},
+      {"BZPOPMIN", -3, kWrite | kBlocking | kFreesSpace, take_at_once, kKeysAndTimeout},
+      {"BZPOPMAX", -3, kWrite | kBlocking | kFreesSpace, take_at_once, kKeysAndTimeout},
+      {"BZMPOP", -5, kWrite | kBlocking | kFreesSpace, take_at_once, kWordAndCountedKeys},
   };
 }
 

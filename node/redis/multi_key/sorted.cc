@@ -213,10 +213,10 @@ std::vector<Command> multi_sorted_set_commands() {
       {"ZINTER", -3, kRead, combine_sorted, kCountedKeys},
       {"ZDIFF", -3, kRead, combine_sorted, kCountedKeys},
       {"ZINTERCARD", -3, kRead, combine_sorted, kCountedKeys},
-      {"ZUNIONSTORE", -4, kReadModifyWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
-      {"ZINTERSTORE", -4, kReadModifyWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
-      {"ZDIFFSTORE", -4, kReadModifyWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
-      {"ZRANGESTORE", -5, kReadModifyWrite | kWritesFirstKey, store_range, kTwoKeys},
+      {"ZUNIONSTORE", -4, kWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
+      {"ZINTERSTORE", -4, kWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
+      {"ZDIFFSTORE", -4, kWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
+      {"ZRANGESTORE", -5, kWrite | kWritesFirstKey, store_range, kTwoKeys},
   };
 }
 

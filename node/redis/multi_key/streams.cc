@@ -239,8 +239,8 @@ void name_last_ids(const Runner& runner, const Waiting& waiting,
 std::vector<Command> multi_stream_commands() {
   return {
       {"XREAD", -4, kPrimaryRead | kBlocking, read_streams, kStreamKeys},
-      {"XREADGROUP", -7, kReadModifyWrite | kBlocking | kAddsNoData, read_streams, kStreamKeys},
-      {"XGROUP", -2, kReadModifyWrite, run_subcommand, kKeyOfSubcommand},
+      {"XREADGROUP", -7, kWrite | kBlocking | kAddsNoData, read_streams, kStreamKeys},
+      {"XGROUP", -2, kWrite, run_subcommand, kKeyOfSubcommand},
       {"XINFO", -2, kRead, run_subcommand, kKeyOfSubcommand},
   };
 }

@@ -190,15 +190,15 @@ std::vector<Command> multi_string_and_set_commands() {
   return {
       {"MGET", -2, kRead | kPerKey, mget, kOnlyKeys},
       {"MSET", -3, kWrite, mset, {1, -1, 2}},
-      {"MSETNX", -3, kReadModifyWrite, msetnx, {1, -1, 2}},
+      {"MSETNX", -3, kWrite, msetnx, {1, -1, 2}},
       {"SINTER", -2, kRead, combine_sets, kOnlyKeys},
       {"SUNION", -2, kRead, combine_sets, kOnlyKeys},
       {"SDIFF", -2, kRead, combine_sets, kOnlyKeys},
-      {"SINTERSTORE", -3, kReadModifyWrite | kWritesFirstKey, store_sets, kOnlyKeys},
-      {"SUNIONSTORE", -3, kReadModifyWrite | kWritesFirstKey, store_sets, kOnlyKeys},
-      {"SDIFFSTORE", -3, kReadModifyWrite | kWritesFirstKey, store_sets, kOnlyKeys},
+      {"SINTERSTORE", -3, kWrite | kWritesFirstKey, store_sets, kOnlyKeys},
+      {"SUNIONSTORE", -3, kWrite | kWritesFirstKey, store_sets, kOnlyKeys},
+      {"SDIFFSTORE", -3, kWrite | kWritesFirstKey, store_sets, kOnlyKeys},
       {"SINTERCARD", -3, kRead, sintercard, kCountedKeys},
-      {"SMOVE", 4, kReadModifyWrite | kAddsNoData, smove, kTwoKeys},
+      {"SMOVE", 4, kWrite | kAddsNoData, smove, kTwoKeys},
   };
 }
 

@@ -100,7 +100,7 @@ std::vector<Command> set_commands() {
       {"SMEMBERS", 2, kRead | kReadsWholeKey, smembers},
       {"SCARD", 2, kRead, scard},
       {"SSCAN", -3, kRead, sscan},
-      {"SPOP", -2, kReadModifyWrite | kFreesSpace, spop},
+      {"SPOP", -2, kWrite | kFreesSpace, spop},
       {"SRANDMEMBER", -2, kRead, srandmember},
   };
 }

@@ -344,11 +344,10 @@ std::vector<Command> geo_commands() {
       {"GEORADIUS_RO", -6, kRead, geosearch},
       {"GEORADIUSBYMEMBER_RO", -5, kRead, geosearch},
       {kFindPlaces, -7, kRead, geosearch_for_several},
-      {"GEORADIUS", -6, kReadModifyWrite | kReadsFirstKey, search_and_store, kKeyAndStore,
+      {"GEORADIUS", -6, kWrite | kReadsFirstKey, search_and_store, kKeyAndStore, "georadiusstore"},
+      {"GEORADIUSBYMEMBER", -5, kWrite | kReadsFirstKey, search_and_store, kKeyAndStore,
        "georadiusstore"},
-      {"GEORADIUSBYMEMBER", -5, kReadModifyWrite | kReadsFirstKey, search_and_store, kKeyAndStore,
-       "georadiusstore"},
-      {"GEOSEARCHSTORE", -8, kReadModifyWrite | kWritesFirstKey, search_and_store, kTwoKeys},
+      {"GEOSEARCHSTORE", -8, kWrite | kWritesFirstKey, search_and_store, kTwoKeys},
   };
 }
 

@@ -68,7 +68,7 @@ std::optional<std::size_t> place_of(const Order& order, By by, const std::string
   std::size_t before = 0;
   for (std::size_t end = order.size(); before < end;) {
     const std::size_t middle = before + (end - before) / 2;
-    const std::string& found = order.at(middle).name;
+    const std::string found = order.at(middle).name;
     if (found < name || (found == name && after != excludes))
       before = middle + 1;
     else
@@ -220,7 +220,7 @@ RedisReply rank(Call& call, bool from_end) {
   if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
   const Order& order = call.key.sorted_set().scores();
   const std::string member = stored_name(call.args[2]);
-  const auto score = order.score_of(member);
+  const auto score = to_score(call.key.sorted_set().get(score_place(call.args[2])).value_or(""));
   if (!score.has_value()) return {};
   const std::size_t before = order.count_before(*score, member);
   RedisReply place =
@@ -408,7 +408,7 @@ std::vector<Command> sorted_set_commands() {
   return {
       {"ZADD", -4, kWrite, zadd},
       {kPutBackScored, -4, kWrite | kFreesSpace, zadd},
-      {"ZINCRBY", 4, kReadModifyWrite, zincrby, "zincr"},
+      {"ZINCRBY", 4, kWrite, zincrby, "zincr"},
       {"ZREM", -3, kWrite | kFreesSpace, zrem},
       {"ZCARD", 2, kRead, zcard},
       {"ZSCORE", 3, kRead, zscore},
@@ -426,8 +426,8 @@ std::vector<Command> sorted_set_commands() {
       {"ZREMRANGEBYRANK", 4, kWrite | kFreesSpace, zremrangebyrank},
       {"ZREMRANGEBYSCORE", 4, kWrite | kFreesSpace, zremrangebyscore},
       {"ZREMRANGEBYLEX", 4, kWrite | kFreesSpace, zremrangebylex},
-      {"ZPOPMIN", -2, kReadModifyWrite | kFreesSpace, zpopmin},
-      {"ZPOPMAX", -2, kReadModifyWrite | kFreesSpace, zpopmax},
+      {"ZPOPMIN", -2, kWrite | kFreesSpace, zpopmin},
+      {"ZPOPMAX", -2, kWrite | kFreesSpace, zpopmax},
       {"ZRANDMEMBER", -2, kRead, zrandmember},
       {"ZSCAN", -3, kRead, zscan},
   };

@@ -205,13 +205,13 @@ bool may_take_many(Key& key, const Args& args, std::size_t most) {
 
 std::vector<Command> stream_group_commands() {
   return {
-      {"XACK", -4, kReadModifyWrite | kNoEvent | kFreesSpace, xack},
+      {"XACK", -4, kWrite | kNoEvent | kFreesSpace, xack},
       {"XPENDING", -3, kRead, xpending},
-      {"XCLAIM", -6, kReadModifyWrite | kNoEvent | kAddsNoData, xclaim},
-      {"XAUTOCLAIM", -6, kReadModifyWrite | kNoEvent | kAddsNoData, xautoclaim},
-      {kReadGroup, 7, kReadModifyWrite | kNoEvent | kAddsNoData, read_group},
-      {kFindGroup, 4, kReadModifyWrite | kAddsNoData, find_group},
-      {kChangeGroup, -4, kReadModifyWrite, change_group},
+      {"XCLAIM", -6, kWrite | kNoEvent | kAddsNoData, xclaim},
+      {"XAUTOCLAIM", -6, kWrite | kNoEvent | kAddsNoData, xautoclaim},
+      {kReadGroup, 7, kWrite | kNoEvent | kAddsNoData, read_group},
+      {kFindGroup, 4, kWrite | kAddsNoData, find_group},
+      {kChangeGroup, -4, kWrite, change_group},
       {kDescribeStream, -3, kRead, describe_stream},
   };
 }

@@ -318,10 +318,10 @@ RedisReply last_id(Call& call) {
 
 std::vector<Command> stream_commands() {
   return {
-      {"XADD", -5, kReadModifyWrite, xadd},
-      {"XTRIM", -4, kReadModifyWrite | kFreesSpace, xtrim},
-      {"XDEL", -3, kReadModifyWrite | kFreesSpace, xdel},
-      {"XSETID", -3, kReadModifyWrite, xsetid},
+      {"XADD", -5, kWrite, xadd},
+      {"XTRIM", -4, kWrite | kFreesSpace, xtrim},
+      {"XDEL", -3, kWrite | kFreesSpace, xdel},
+      {"XSETID", -3, kWrite, xsetid},
       {"XLEN", 2, kRead, xlen},
       {"XRANGE", -4, kRead, xrange},
       {"XREVRANGE", -4, kRead, xrevrange},

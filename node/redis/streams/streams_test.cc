@@ -89,7 +89,7 @@ TEST(Streams, AreReadWhereAllOfThemIs) {
 
 // Or whoever goes on to read there could be given what is acknowledged.
 TEST(StreamGroups, AreToldAtOnePlaceWhatIsDone) {
-  EXPECT_TRUE(has_flag(Args{"XACK", "s", "g", "1"}, kOnPrimary));
+  EXPECT_TRUE(has_flag(Args{"XACK", "s", "g", "1"}, kWrite));
 }
 
 // Each step is one of those that XREADGROUP and XGROUP are made of (commands.h).

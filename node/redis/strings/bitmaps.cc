@@ -391,12 +391,12 @@ void bitop(const Runner& runner, const Args& args, const Runner::Done& done) {
 std::vector<Command> bitmap_commands() {
   return {
       {"GETBIT", 3, kRead | kFast, getbit},
-      {"SETBIT", 4, kReadModifyWrite | kFast, setbit},
+      {"SETBIT", 4, kWrite | kFast, setbit},
       {"BITCOUNT", -2, kRead | kFast, bitcount},
       {"BITPOS", -3, kRead | kFast, bitpos},
-      {"BITFIELD", -2, kReadModifyWrite | kFast, bitfield, "setbit"},
+      {"BITFIELD", -2, kWrite | kFast, bitfield, "setbit"},
       {"BITFIELD_RO", -2, kRead | kFast, bitfield},
-      {"BITOP", -4, kReadModifyWrite | kWritesFirstKey, bitop, {2, -1, 1}},
+      {"BITOP", -4, kWrite | kWritesFirstKey, bitop, {2, -1, 1}},
   };
 }
 

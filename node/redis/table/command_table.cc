@@ -23,8 +23,8 @@ std::vector<Command> connection_commands() {
 
 std::vector<Command> coordinator_commands() {
   return {
-      {kExec, -3, kReadModifyWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
-      {kEval, -4, kReadModifyWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
+      {kExec, -3, kWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
+      {kEval, -4, kWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
       {kFlush, 2, kWrite | kFreesSpace | kCompound | kUndeclaredKeys, {Permission::kKeys}},
       {kListKeys, -3, kRead | kUndeclaredKeys, {Permission::kDatabase}},
       {kCountKeys, 3, kRead | kUndeclaredKeys, {Permission::kDatabase}},
@@ -145,14 +145,11 @@ bool fits(int arity, std::size_t args) {
 Flags flags_of(const Args& args) {
   const Command* command = find_command(args.front());
   if (command == nullptr) return 0;
-  if (command->has(kConditional) &&
-      has_any_word(args, 3, {"NX", "XX", "GET", "IFEQ", "IFNE", "IFDEQ", "IFDNE"}))
-    return command->flags | kReadModifyWrite;
   Flags flags = command->flags;
   if (command->has(kKeyPatterns) && has_any_word(args, 1, {"BY", "GET"})) flags |= kUndeclaredKeys;
   if (command->keys.movable == Movable::kAfterStore &&
       !has_any_word(args, 1, {"STORE", "STOREDIST"}))
-    flags = (flags & ~kReadModifyWrite) | kRead;
+    flags = (flags & ~kWrite) | kRead;
   return flags;
 }
 

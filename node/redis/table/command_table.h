@@ -23,13 +23,10 @@ using Flags = std::uint32_t;
 // What a command does to data, and where it runs.
 constexpr Flags kWrite = 1U << 0;       // may change data, or publish
 constexpr Flags kIdempotent = 1U << 1;  // is sent again if its outcome is unknown
-constexpr Flags kOnPrimary = 1U << 2;   // no other replica serves it, even after READONLY
+constexpr Flags kOnPrimary = 1U << 2;   // a read that the primary serves even after READONLY
 constexpr Flags kRead = kIdempotent;
-// The reply decides something: whose lock it is, which number is next.
-constexpr Flags kReadModifyWrite = kWrite | kOnPrimary;
 // The client continues after the last item shown, and would never see one that a replica lacked.
 constexpr Flags kPrimaryRead = kRead | kOnPrimary;
-constexpr Flags kConditional = 1U << 3;  // read-modify-write if it has GET or a condition
 // It only removes data, or undoes a pop whose client has gone. A nearly full disk accepts it.
 constexpr Flags kFreesSpace = 1U << 4;
 constexpr Flags kDeletesKey = 1U << 23;  // DEL and its synonyms

@@ -66,7 +66,7 @@ TEST(CommandTable, NoRowContradictsItself) {
   for (const Command& command : all_commands()) {
     SCOPED_TRACE(command.name);
     EXPECT_FALSE(command.has(kWrite) && command.has(kIdempotent)) << "it would undo later writes";
-    if (command.has(kConditional | kFreesSpace | kNoEvent | kWritesFirstKey | kReadsFirstKey) ||
+    if (command.has(kFreesSpace | kNoEvent | kWritesFirstKey | kReadsFirstKey) ||
         !command.event.empty()) {
       EXPECT_TRUE(command.has(kWrite));
     }
@@ -89,11 +89,10 @@ TEST(CommandTable, ArgumentsChangeTheFlags) {
   const auto use = [](const std::string& line) {
     return flags_of(args_of(line)) & (kWrite | kIdempotent | kOnPrimary | kUndeclaredKeys);
   };
-  EXPECT_EQ(use("SET nx get"), kWrite);
-  EXPECT_EQ(use("SET k v nx"), kReadModifyWrite);
+  EXPECT_EQ(use("SET k v nx"), kWrite);
   EXPECT_EQ(use("SORT k"), kRead);
   EXPECT_EQ(use("SORT k BY w*"), kRead | kUndeclaredKeys);
-  EXPECT_EQ(use("SORT k STORE t"), kReadModifyWrite);
+  EXPECT_EQ(use("SORT k STORE t"), kWrite);
   EXPECT_EQ(use("NONE k"), 0U);
 }
 
