@@ -102,3 +102,6 @@ add_test(NAME e2e_migrate_test
          COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/migrate/migrate_test.py" --source redis7 --keys 1000 --test all_types --test snapshot_file)
 kv_register_test(e2e_migrate_test)
 set_property(TEST e2e_migrate_test APPEND PROPERTY LABELS e2e)
+add_test(NAME e2e_redis_files_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/migrate/files_test.py" RoundTrip SizeLimits.test_evictions_from_a_pipe)
+kv_register_test(e2e_redis_files_test)
+set_property(TEST e2e_redis_files_test APPEND PROPERTY LABELS e2e)
