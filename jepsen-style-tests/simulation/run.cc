@@ -7,6 +7,7 @@
 #include "node/base/check.h"
 #include "node/base/simulation.h"
 #include "node/coordinator/validate.h"
+#include "node/keyspace/testing/index_recount.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {
@@ -101,6 +102,8 @@ void Run::violate(Check check, std::string text) {
 // ---- Phases ---------------------------------------------------------------------------------------------------------
 
 void Run::chaos() {
+  constexpr std::size_t kActionsPerRecount = 16;
+  std::size_t actions = 0;
   for (Action action : plan_.actions) {
     cluster_.run_for(std::max<std::int64_t>(0, action.at_ms - now_ms()));
     if (plan_.one_server) stop_who_has_left(0);
@@ -119,6 +122,7 @@ void Run::chaos() {
     oracle_.check_skew();
     watchers_.look_now_and_then();
     check_bounds();
+    if (++actions % kActionsPerRecount == 0) check_indexes();
   }
   if (plan_.one_server) one_database_->await_answers();
   if (regional_.has_value()) regional_->await_answers();
@@ -317,6 +321,7 @@ void Run::mend_and_rest() {
   oracle_.check_counters();
   oracle_.check_repeated_puts();
   oracle_.check_key_counts();
+  check_indexes();
   watchers_.check_at_end();
   oracle_.check_conflicts();
   if (!plan_.reforms && reached(simulation::Mark::kFullTransferAsked) > transfers_before_ &&
@@ -396,6 +401,16 @@ void Run::judge_history() {
     if (cluster_.is_member(node)) members.push_back(node);
   const std::string wrong = history_->judge(cluster_.now(), members);
   if (!wrong.empty()) violate(Check::kHistory, wrong);
+}
+
+void Run::check_indexes() {
+  for (std::size_t node = 0; node < cluster_.size(); ++node)
+    for (std::uint32_t p = 0; p < cluster_.ring().all_partitions(); ++p) {
+      const std::string fault =
+          IndexRecount::fault_in(cluster_.engine(node), Partition{static_cast<std::uint16_t>(p)});
+      if (!fault.empty())
+        violate(Check::kIndexesRight, absl::StrCat("n", node + 1, ", partition ", p, ": ", fault));
+    }
 }
 
 void Run::check_sessions() {

@@ -117,6 +117,7 @@ class Run final : private Observer {
   void check_scrub();
   std::vector<std::string> spoil(std::size_t node, Partition partition);
   bool can_order(std::uint32_t members, const Place& place) const;
+  void check_indexes();
   void check_bounds();
   void check_bound(std::size_t node, std::string_view what, std::uint64_t held,
                    std::uint64_t limit);

@@ -87,6 +87,7 @@ namespace kv::sim {
     "a value that no write had seen and that lost is noted by some replica; what its winner, or "  \
     "an earlier write that has come by itself, had seen is not")                                   \
   X(kKeysCounted, "keys-counted", "the count of keys is right")                                    \
+  X(kIndexesRight, "indexes-right", "the stored index of a collection matches a recount")          \
   X(kNoNeedlessTransfer, "no-needless-transfer",                                                   \
     "a full transfer happens only after a disk was lost or went back, or a log was cut")           \
   X(kUnfitSilent, "unfit-silent", "a replica that is damaged or being rebuilt answers no read")    \

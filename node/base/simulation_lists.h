@@ -10,6 +10,8 @@
   X(kLogGrouped, "dots shared a value of the log")                                               \
   X(kLogGroupSplit, "some dots of a value of the log were forgotten")                            \
   X(kKeysFiltered, "the filter of the keys of a partition was filled")                           \
+  X(kStoredIndexUsed, "a command reads the stored index of a collection")                        \
+  X(kIndexPageSplit, "a page of a stored index is split")                                        \
   X(kResidentSplit, "a resident key grew by a page")                                             \
   X(kResidentEvicted, "resident keys had outgrown their budget")                                 \
   X(kDeltaRepeated, "a delta arrived that had been processed")                                   \
@@ -350,6 +352,8 @@
   X(kCommandUnconfirmed, "a command is answered before its level's replicas have it")           \
   X(kPositionsCollide, "elements that two nodes push at the same time get one position")        \
   X(kSetKeepsAdditions, "a value that is set leaves what was added before")                     \
+  X(kIndexMissesCopy, "a stored index misses the writes that its replica copies")               \
+  X(kIndexKeepsOldScore, "a stored index keeps an element at its old score")                    \
   X(kOrderStale, "what other nodes change in a list is not noticed")                            \
   X(kExpiryCertain, "a write deletes an expired key though others may have given it time")      \
   X(kEndedShown, "what a delete of a whole key had seen is still shown")                        \

@@ -13,6 +13,7 @@
 #include "node/coordinator/transferred_write.h"
 #include "node/core/maintenance_tasks.h"
 #include "node/core/topology/partition_moves.h"
+#include "node/keyspace/index/stored_indexes.h"
 #include "node/keyspace/keyspace.h"
 #include "node/redis/key/leaves.h"
 #include "node/replication/push_receiver.h"
@@ -152,7 +153,8 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
                                              transfers_of);
   replication_.emplace(options_.replication, peer_states_, replicas_, engine_, *sender_, *receiver_,
                        Rng(rng_.next()));
-  add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, commands_.key_locks(), strict_);
+  add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, commands_.key_locks(), strict_,
+                        disk_filter_);
   Effects none;
   Step before_all{{}, {storage::View(engine_, none.batch), none.batch, {}}, none};
   follow_replicas(before_all);
@@ -687,8 +689,11 @@ CoreStatus Core::status(Now now) const {
   status.rolled_back_writes = timelines_->rolled_back_writes();
   status.replicas_discarded = quarantine_.discarded();
   status.waiting_command_bytes = receiver_->waiting_bytes();
-  for (const auto& [partition, replica] : replicas_)
+  for (const auto& [partition, replica] : replicas_) {
     status.request_ids += replica.requests().size();
+    status.stored_indexes += keyspace_of(replica).indexes().catalog().keys().size();
+    status.stored_index_resets += keyspace_of(replica).indexes().resets();
+  }
   status.request_filter_bytes = local_.request_filter_bytes();
   status.key_cache_bytes = local_.key_cache().bytes();
   status.max_key_cache_bytes = local_.key_cache().budget();

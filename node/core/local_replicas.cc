@@ -88,7 +88,8 @@ Replica& LocalReplicas::add(Partition partition, storage::ReplicaState state,
   Replica& replica =
       replicas_.try_emplace(partition, partition, std::move(state), others, &events_).first->second;
   replica.requests().share_budget(filter_budget_);
-  keyspaces_.try_emplace(partition, replica, &keyspace_events_, &key_cache_);
+  keyspaces_.try_emplace(partition, replica, &keyspace_events_, &key_cache_,
+                         IndexLimits{options_.orders.leaves_at_once});
   return replica;
 }
 

@@ -41,7 +41,7 @@ struct RegionStatus {
   X(pending_requests) X(queued_requests) X(queued_bytes) X(redis_homes)                \
   X(strict_waiting) X(membership_waiting) X(key_cache_bytes) X(max_key_cache_bytes) \
   X(replicas_installing) X(staged_repair_bytes) X(waiting_command_bytes) X(rolled_back_writes) \
-  X(request_ids) X(request_filter_bytes)
+  X(request_ids) X(request_filter_bytes) X(stored_indexes) X(stored_index_resets)
 // clang-format on
 // The core's caller owns the queue, and fills in queued_requests and queued_bytes.
 KV_COUNTERS(CoreCounters, KV_CORE_COUNTERS);

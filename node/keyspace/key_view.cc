@@ -53,7 +53,7 @@ KeyType KeyView::find_type() {
   if ((ttls_.latest_string.has_value() && *ttls_.latest_string >= hidden().horizon) ||
       has_value(layout::kIncrementLeaf))
     type_ = KeyType::kString;
-  else if (may_hide_many() && index_ != nullptr)
+  else if (index_ != nullptr && (may_hide_many() || index_->has_stored_index()))
     type_ = winning_type(
         [this](char kind) { return kind != layout::kStringField && has_indexed_element(kind); });
   else
@@ -101,7 +101,7 @@ bool KeyView::has_live_field(const std::string& first_leaf) {
       return true;
     }
   }
-  if (index_ == nullptr || !index_->is_in_memory(layout::kHashField)) {
+  if (index_ == nullptr || !index_->is_indexed(layout::kHashField)) {
     // Beyond a few expired fields the index is cheaper, because later commands can use it too.
     constexpr std::size_t kFewExpired = 16;
     std::size_t left = index_ == nullptr ? SIZE_MAX : kFewExpired;

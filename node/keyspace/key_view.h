@@ -49,7 +49,7 @@ inline constexpr std::array<std::pair<char, KeyType>, 5> kCollections = {
      {layout::kStreamField, KeyType::kStream},
      {layout::kSortedField, KeyType::kSortedSet}}};
 
-// An in-memory index of one key's undeleted elements. With it, a KeyView finds the key's type without
+// An index of one key's undeleted elements. With it, a KeyView finds the key's type without
 // stepping over many hidden or expired leaves. Every `kind` is one of layout::kOrdered.
 class ElementIndex {
  public:
@@ -65,7 +65,10 @@ class ElementIndex {
   // Returns the number of leaves above which a key counts as large.
   virtual std::size_t small_key_leaves() const = 0;
   // True if the elements of this kind are indexed already, so that counting them is cheap.
-  virtual bool is_in_memory(char kind) const = 0;
+  virtual bool is_indexed(char kind) = 0;
+  // True if a stored index shows elements of some kind. A scan for the first of them might have to
+  // step over the engine's tombstones of all that were removed.
+  virtual bool has_stored_index() = 0;
   // Returns the number of elements of this kind. Builds the index if necessary.
   virtual std::size_t count(char kind) = 0;
   // Counts the hash fields that expire after `cutoff_ms` or never, and the others.
@@ -134,6 +137,7 @@ class KeyView {
   void use_index(ElementIndex& index) { index_ = &index; }
 
   const Keyspace& keyspace() const { return keyspace_; }
+  const storage::View& storage_view() const { return view_; }
   const storage::Bucket& database() const { return database_; }
   const std::string& stored_name() const { return name_; }
   // Returns the prefix that the storage keys of all the key's leaves share.

@@ -5,6 +5,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "node/base/simulation.h"
+#include "node/keyspace/index/stored_indexes.h"
 #include "node/keyspace/layout/field_layout.h"
 #include "node/keyspace/layout/key_layout.h"
 
@@ -75,13 +76,15 @@ bool may_move_horizon(const ObjectChange& change) {
 
 }  // namespace
 
-Keyspace::Keyspace(Replica& replica, KeyspaceEvents* events, KeyCache* cache)
+Keyspace::Keyspace(Replica& replica, KeyspaceEvents* events, KeyCache* cache,
+                   const IndexLimits& index_limits)
     : replica_(replica),
       events_(events),
       cache_(cache != nullptr ? *cache : own_cache_.emplace(0)),
-      leaves_(replica, cache_),
       sweeper_(replica),
       lazy_deletes_(replica, cache_, events, sweeper_),
+      indexes_(std::make_unique<StoredIndexes>(replica, cache_, lazy_deletes_, index_limits)),
+      leaves_(replica, cache_, &indexes_->catalog().keys()),
       expiry_queue_(replica),
       key_expiry_(replica, leaves_, lazy_deletes_, expiry_queue_, events),
       field_expiry_(replica, lazy_deletes_, key_expiry_, expiry_queue_, events),
@@ -90,6 +93,8 @@ Keyspace::Keyspace(Replica& replica, KeyspaceEvents* events, KeyCache* cache)
       format2_expiry_(replica, leaves_, lazy_deletes_, expiry_queue_, events) {
   replica.set_owner(this);
 }
+
+Keyspace::~Keyspace() = default;
 
 absl::StatusOr<std::size_t> Keyspace::delete_expired(Transaction& tx, HlcClock& hlc, WallMs wall,
                                                      std::size_t limit,
@@ -127,6 +132,7 @@ CopyHint Keyspace::before_store(Transaction& tx, const ObjectChange& change) {
   for (const KeyTime expiry : before.expiries) expiry_queue_.unschedule(tx.batch, key, expiry);
   for (const KeyTime expiry : after.expiries) expiry_queue_.schedule(tx.batch, key, expiry);
   lazy_deletes_.note_change(tx.batch, change);
+  indexes_->note_change(tx.view, change, is_visible);
 
   bool updates_cache = true;
   if (KV_PLANTED(kCacheStale)) updates_cache = false;
@@ -147,7 +153,10 @@ void Keyspace::after_store(Transaction& tx, const ObjectChange& change) {
     lazy_deletes_.hidden_in_leaf(tx.view, change.key).IgnoreError();
 }
 
+void Keyspace::flush(storage::WriteBatch& batch) { indexes_->catalog().flush(batch); }
+
 void Keyspace::on_discard() {
+  indexes_->catalog().clear();
   if (events_ != nullptr) events_->leaves.note_all();
   cache_.clear();
   lazy_deletes_.clear();

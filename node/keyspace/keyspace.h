@@ -2,7 +2,7 @@
 //
 // A replica stores independent objects. A Redis key consists of several of them, its *leaves*
 // (key_layout.h). The keyspace observes every change of its replica, and keeps up to date whatever
-// spans leaves: expiry, lazy deletes, flushes, segments, and the key cache with its indexes. To find
+// spans leaves: expiry, lazy deletes, flushes, segments, indexes and the key cache. To find
 // out what a client may see of a key, use KeyView (key_view.h).
 //
 // Not thread-safe: the replica's shard owns it.
@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,6 +26,7 @@
 #include "node/keyspace/expiry/key_expiry.h"
 #include "node/keyspace/format2/expired_keys.h"
 #include "node/keyspace/format2/provisional_deletes.h"
+#include "node/keyspace/index/index_limits.h"
 #include "node/keyspace/keyspace_events.h"
 #include "node/keyspace/leaf_reader.h"
 #include "node/keyspace/segments.h"
@@ -32,18 +34,24 @@
 
 namespace kv {
 
+class StoredIndexes;
+
 class Keyspace final : public ReplicaOwner {
  public:
   // Becomes the owner of `replica`. From then on the replica must not move, and neither of the two
   // may be used once the other is destroyed. `events` and `cache` are shared within a shard. If
   // `events` is null, nothing is reported. If `cache` is null, all reads go to the engine.
-  explicit Keyspace(Replica& replica, KeyspaceEvents* events = nullptr, KeyCache* cache = nullptr);
+  explicit Keyspace(Replica& replica, KeyspaceEvents* events = nullptr, KeyCache* cache = nullptr,
+                    const IndexLimits& index_limits = {});
+  ~Keyspace() override;
   Keyspace(const Keyspace&) = delete;
   Keyspace& operator=(const Keyspace&) = delete;
 
   Replica& replica() { return replica_; }
   const Replica& replica() const { return replica_; }
   KeyCache& cache() const { return cache_; }
+  // Like the cache, the stored indexes are derived data that readers may add to.
+  StoredIndexes& indexes() const { return *indexes_; }
   const LeafReader& leaves() const { return leaves_; }
   LazyDeletes& lazy_deletes() { return lazy_deletes_; }
   const LazyDeletes& lazy_deletes() const { return lazy_deletes_; }
@@ -69,6 +77,10 @@ class Keyspace final : public ReplicaOwner {
   // The caller replicates them.
   std::vector<Delta> take_gc_deltas() { return sweeper_.take_deltas(); }
 
+  // Adds the changes of stored indexes to the batch. The replica calls this before each commit. It
+  // must also be called before another keyspace reads through the batch.
+  void flush(storage::WriteBatch& batch) override;
+
  private:
   // The replica calls these. node/replica/object_observer.h describes them.
   CopyHint before_store(Transaction& tx, const ObjectChange& change) override;
@@ -93,9 +105,10 @@ class Keyspace final : public ReplicaOwner {
   KeyspaceEvents* const events_;
   std::optional<KeyCache> own_cache_;  // A cache without a budget, if the constructor got none.
   KeyCache& cache_;
-  LeafReader leaves_;
   Sweeper sweeper_;
   LazyDeletes lazy_deletes_;
+  const std::unique_ptr<StoredIndexes> indexes_;
+  LeafReader leaves_;
   ExpiryQueue expiry_queue_;
   KeyExpiry key_expiry_;
   FieldExpiry field_expiry_;

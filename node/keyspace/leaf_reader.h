@@ -15,7 +15,9 @@ namespace kv {
 
 class LeafReader {
  public:
-  LeafReader(const Replica& replica, KeyCache& cache) : replica_(replica), cache_(cache) {}
+  // `indexed` may be null. KeyCache::Name says what it is for.
+  LeafReader(const Replica& replica, KeyCache& cache, const IndexedKeys* indexed = nullptr)
+      : replica_(replica), cache_(cache), indexed_(indexed) {}
 
   // Returns the encoded object of the leaf with this name, or an empty view if there is none. The
   // result is valid until the next read or write.
@@ -48,11 +50,12 @@ class LeafReader {
 
  private:
   KeyCache::Name cache_name(std::string_view prefix) const {
-    return {replica_.partition(), prefix, replica_.live_keys()};
+    return {replica_.partition(), prefix, replica_.live_keys(), indexed_};
   }
 
   const Replica& replica_;
   KeyCache& cache_;
+  const IndexedKeys* const indexed_;
 };
 
 }  // namespace kv

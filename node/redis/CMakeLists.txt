@@ -3,7 +3,7 @@ kv_library(kv_redis
                 eviction/size_count.cc eviction/size_limit.cc eviction/size_ranges.cc eviction/use_times.cc exec.cc generic/dump.cc
                 generic/key_info.cc generic/keys.cc generic/pick.cc generic/scan.cc generic/sort.cc glob.cc hashes/field_ttls.cc hashes/field_words.cc
                 hashes/hash_accessor.cc hashes/hashes.cc hashes/whole_hash.cc key/digest.cc key/element_reader.cc key/fractions.cc key/key.cc
-                key/key_orders.cc key/key_writer.cc key/leaves.cc key/names.cc key/order.cc key/position.cc key/write_buffer.cc
+                key/key_orders.cc key/key_writer.cc key/leaves.cc key/memory_order.cc key/names.cc key/stored_order.cc key/order.cc key/position.cc key/write_buffer.cc
                 key_events.cc lists/list_accessor.cc lists/lists.cc multi_key/intersection.cc multi_key/moves.cc multi_key/multi_key.cc
                 multi_key/sorted.cc multi_key/streams.cc multi_key/strings_and_sets.cc parts.cc sets/set_accessor.cc sets/sets.cc
                 sorted_sets/geo.cc sorted_sets/geo_commands.cc sorted_sets/sorted_sets.cc streams/stream.cc streams/stream_accessor.cc

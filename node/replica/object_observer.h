@@ -61,6 +61,10 @@ class ObjectObserver {
   // Called for the same change once `tx.view` shows the new object, under the same restriction.
   virtual void after_store(Transaction& tx, const ObjectChange& change) = 0;
 
+  // Called by Replica::flush(), so that the observer can add changes that it has held back. It must
+  // not read. An observer with such changes calls Replica::mark_dirty().
+  virtual void flush(storage::WriteBatch& /*batch*/) {}
+
   // Called when the replica discards all its objects and indexes without reading them.
   virtual void on_discard() = 0;
 };

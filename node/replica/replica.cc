@@ -244,7 +244,8 @@ void erase_partition(storage::WriteBatch& batch, Partition partition) {
         storage::expiry_prefix(partition), storage::conflict_prefix(partition),
         storage::requests_prefix(partition), storage::request_age_prefix(partition),
         storage::orphans_prefix(partition), storage::pins_prefix(partition),
-        storage::staged_prefix(partition), storage::generations_key(partition)})
+        storage::staged_prefix(partition), storage::generations_key(partition),
+        storage::indexes_prefix(partition)})
     batch.erase_range(Family::kMeta, index, storage::prefix_end(index));
   batch.erase(Family::kMeta, storage::replica_key(partition));
   batch.erase(Family::kMeta, storage::timeline_key(partition));
@@ -1189,6 +1190,7 @@ void Replica::mark_dirty() {
 
 bool Replica::flush(storage::WriteBatch& batch) {
   log_.flush(batch);
+  if (owner_ != nullptr) owner_->flush(batch);
   if (!std::exchange(is_dirty_, false)) return false;
   if (!state_.skipped.empty()) state_.skipped = state_.skipped.minus(state_.clock);
   std::string record = storage::encode_replica(state_);

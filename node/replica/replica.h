@@ -325,6 +325,8 @@ class Replica {
   // Adds pending log entries to the batch, and the replica record if it has changed. Returns whether
   // it has. Must be called before the batch is committed.
   bool flush(storage::WriteBatch& batch);
+  // Asks the shard for a flush(), and makes that write the replica record.
+  void mark_dirty();
 
   // Allows the replica to store records in the directory's format, and to send peers records in the
   // format that the cluster has voted for.
@@ -392,8 +394,6 @@ class Replica {
   void update_request_count();
   // Ends the rebuild if the replica has caught up.
   void end_rebuilding();
-  // Makes the next flush() write the replica record.
-  void mark_dirty();
 
   Partition partition_;
   ReplicaEvents* events_;

@@ -267,9 +267,6 @@ absl::Status Server::Impl::start_budget() {
     Shard* const of = shard.get();
     memory_sources.push_back(
         memory.add_source(MemoryKind::kRequests, [of] { return of->held_bytes(); }));
-    memory_sources.push_back(memory.add_source(
-        MemoryKind::kKeyIndexes, [of] { return of->index_bytes(); },
-        [of] { of->shrink_indexes(); }));
   }
   memory_sources.push_back(
       memory.set_lender([this](std::size_t bytes) { directory.engine().lend_cache(bytes); }));

@@ -145,6 +145,8 @@ std::string context_key(Partition partition, std::string_view storage_key) {
 
 std::string orphans_prefix(Partition partition) { return "o" + partition_prefix(partition); }
 
+std::string indexes_prefix(Partition partition) { return "O" + partition_prefix(partition); }
+
 std::string pins_prefix(Partition partition) { return "p" + partition_prefix(partition); }
 
 std::string timeline_key(Partition partition) { return "l" + partition_prefix(partition); }

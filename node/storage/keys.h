@@ -7,6 +7,7 @@
 //            'd', partition (2), time (8), storage key   -> nothing: a version to be dropped at that time
 //            'e', partition (2), time (8), storage key   -> nothing: expired data that node/keyspace is to delete
 //            'o', partition (2), collection prefix       -> nothing: a collection in which node/keyspace looks for orphans
+//            'O', partition (2), ...                     -> the indexes of large collections (node/keyspace/index/index_catalog.h)
 //            'p', partition (2), bucket                  -> the version of the pin under which this replica has been its primary
 //            'i', partition (2)                          -> the list of generations (node/replica/requests/generations.h)
 //            'i', partition (2), generation (8), name (8), actor (8), counter (8) -> a write with a request id
@@ -134,6 +135,9 @@ NotedAt noted_at(std::string_view conflict_key);  // precondition: made by confl
 // The pages of snapshots that await installation, ordered by transfer and then by number.
 std::string staged_prefix(Partition partition);
 std::string staged_key(Partition partition, std::uint64_t transfer, std::uint64_t page);
+
+// The rows that the layer above derives from the objects. No storage key starts like them.
+std::string indexes_prefix(Partition partition);
 
 std::string promise_key(Partition partition);
 std::string timeline_key(Partition partition);

@@ -166,47 +166,6 @@ TEST_F(RedisMemory, OldScriptsMakeRoom) {
   EXPECT_LE(budget_->used(MemoryKind::kScripts), kMegabyte + 101'000);
 }
 
-class LargeIndex : public RedisServerTest {
- protected:
-  LargeIndex() : RedisServerTest(1, options()) {}
-
-  std::size_t index_bytes() const {
-    std::size_t bytes = 0;
-    for (const auto& shard : node_.shards().all()) bytes += shard->index_bytes();
-    return bytes;
-  }
-  void shrink() const {
-    for (const auto& shard : node_.shards().all()) shard->shrink_indexes();
-  }
-
- private:
-  static Shard::Options options() {
-    Shard::Options options;
-    options.core.key_cache_bytes = 64 << 10;
-    options.index_idle_ms = 200;
-    return options;
-  }
-};
-
-TEST_F(LargeIndex, IsReportedAndDroppedOnceItIsIdleAndTheLogNamesItsKey) {
-  start();
-  SocketClient client = connect();
-  std::string push = "RPUSH jobs";
-  for (int i = 0; i < 3000; ++i) absl::StrAppend(&push, " ", i);
-  ASSERT_EQ(client.ask(push + "|LINDEX jobs 1500"), ":3000|$4|1500|");
-  EXPECT_GT(index_bytes(), 100'000U);
-  testing::internal::CaptureStderr();
-  const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  while (index_bytes() > 0 && std::chrono::steady_clock::now() < limit) {
-    shrink();
-    std::this_thread::yield();
-  }
-  EXPECT_THAT(testing::internal::GetCapturedStderr(),
-              testing::HasSubstr("the index of the key \"jobs\" in redis0 exceeds the key cache"));
-  EXPECT_EQ(index_bytes(), 0U);
-  EXPECT_EQ(client.ask("LINDEX jobs 1501"), "$4|1501|");
-}
-
 // Each client would have the node hold more than it may for all of them.
 TEST_F(RedisMemory, ClientsWithLargeCommandsTakeTurns) {
   start_with(kMegabyte);

@@ -8,6 +8,7 @@
 #include "node/base/hash.h"
 #include "node/base/sealed.h"
 #include "node/base/simulation.h"
+#include "node/keyspace/index/indexed_keys.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/storage/keys.h"
 
@@ -72,6 +73,10 @@ std::string_view prefix_of(std::string_view storage_key) {
   return layout::is_redis(storage_key) ? storage::collection_prefix(storage_key) : storage_key;
 }
 
+bool has_stored_index(const KeyCache::Name& key) {
+  return key.indexed != nullptr && key.indexed->may_have(key.prefix);
+}
+
 std::uint64_t hash_of(const KeyCache::Name& key) {
   return stable_hash(key.prefix) + key.partition.value;
 }
@@ -88,6 +93,7 @@ KeyCache::Entry* KeyCache::find(const Name& key) {
     return entry.partition == key.partition &&
            std::string_view(entry.prefix.data(), entry.prefix.size()) == key.prefix;
   };
+  ++lookups_;
   if (last_ != nullptr && is_it(*last_)) return last_;
   const auto found = by_hash_.find(hash_of(key));
   if (found == by_hash_.end() || !is_it(*found->second)) return nullptr;
@@ -134,9 +140,11 @@ void KeyCache::change_filter(KeyFilter& filter, Change change) {
 }
 
 absl::Status KeyCache::load(const storage::View& view, const Name& key, Entry& entry,
-                            std::string_view from, std::size_t most_leaves) {
+                            std::string_view from, std::string_view until,
+                            std::size_t most_leaves) {
   CachedKey::Leaves leaves;
   std::string end = entry.leaves.end_of_unknown(from);
+  if (until > from && (end.empty() || until < end)) end = until;
   if (!layout::is_redis(key.prefix)) {
     const auto record = get_stored(view, key, "");
     if (!record.ok()) return record.status();
@@ -154,7 +162,8 @@ absl::Status KeyCache::load(const storage::View& view, const Name& key, Entry& e
           return false;
         });
     if (!scanned.ok()) return scanned;
-    const std::size_t most_bytes = budget_bytes_ / kFiltersShare - filter_bytes_;
+    const std::size_t most_bytes =
+        std::max(budget_bytes_ / kFiltersShare, filter_bytes_) - filter_bytes_;
     if (count == 0 && from.empty() && end.empty())
       change_filter(filter, [&] { filter.note_miss(view, key.leaves_in_partition, most_bytes); });
   }
@@ -162,6 +171,19 @@ absl::Status KeyCache::load(const storage::View& view, const Name& key, Entry& e
   entry.leaves.learn(from, end, std::move(leaves));
   bytes_ += entry.leaves.bytes();
   return absl::OkStatus();
+}
+
+absl::Status KeyCache::load_around(const storage::View& view, const Name& key, Entry& entry,
+                                   std::string_view leaf) {
+  if (has_stored_index(key)) {
+    if (leaf.size() <= kShortName) return load(view, key, entry, leaf, storage::next_key(leaf), 1);
+    if (leaf.front() == layout::kListField) return absl::OkStatus();
+  } else if (!entry.leaves.find("").has_value()) {
+    absl::Status loaded = load(view, key, entry, "", "", kFirstLeaves);
+    if (!loaded.ok() || entry.leaves.find(leaf).has_value()) return loaded;
+  }
+  if (leaf.size() > kShortName && ++entry.misses % kMissesPerLoad != 0) return absl::OkStatus();
+  return load(view, key, entry, leaf, "", kFirstLeaves);
 }
 
 absl::StatusOr<std::string_view> KeyCache::get_stored(const storage::View& view, const Name& key,
@@ -184,15 +206,9 @@ absl::StatusOr<std::string_view> KeyCache::get(const storage::View& view, const 
   Entry* const entry = find_or_add(key);
   if (entry == nullptr) return get_stored(view, key, leaf);
   auto record = entry->leaves.find(leaf);
-  if (!record.has_value() && scans_ == 0 && !entry->leaves.find("").has_value()) {
-    const absl::Status loaded = load(view, key, *entry, "", kFirstLeaves);
-    if (!loaded.ok()) return loaded;
-    record = entry->leaves.find(leaf);
-  }
-  if (!record.has_value() && scans_ == 0 &&
-      (leaf.size() <= kShortName || ++entry->misses % kMissesPerLoad == 0)) {
-    const absl::Status loaded = load(view, key, *entry, leaf, kFirstLeaves);
-    if (!loaded.ok()) return loaded;
+  if (!record.has_value() && scans_ == 0) {
+    if (const absl::Status loaded = load_around(view, key, *entry, leaf); !loaded.ok())
+      return loaded;
     record = entry->leaves.find(leaf);
   }
   if (record.has_value() && *record != CachedKey::kTooLarge) return *record;
@@ -231,7 +247,8 @@ absl::Status KeyCache::scan(const storage::View& view, const Name& key, std::str
   for (std::size_t leaves = kFirstLeaves;; leaves = std::min(2 * leaves, kMostLeaves)) {
     Entry* const entry = find_or_add(key);
     if (entry == nullptr) return scan_stored(view, key, from, end, visit);
-    if (unknown.has_value()) status = load(view, key, *entry, from, leaves);
+    if (unknown.has_value())
+      status = load(view, key, *entry, from, has_stored_index(key) ? end : "", leaves);
     if (!status.ok()) return status;
     ++scans_;
     unknown = entry->leaves.visit(from, end, visit_whole);
@@ -284,6 +301,31 @@ absl::StatusOr<std::uint64_t> KeyCache::digest(const storage::View& view, const 
     if (const absl::Status scanned = scan(view, key, from, end, add); !scanned.ok()) return scanned;
   if (Entry* const entry = find(key); entry != nullptr) entry->digest = sum;
   return sum;
+}
+
+// ---- Rows of stored indexes ---------------------------------------------------------------------
+
+// No storage key starts like a row's key, so a row is cached like a key with a single leaf.
+std::optional<std::string_view> KeyCache::find_row(const Name& row) {
+  Entry* const entry = find(row);
+  return entry == nullptr ? std::nullopt : entry->leaves.find("");
+}
+
+void KeyCache::put_row(const Name& row, std::string_view contents) {
+  if (scans_ > 0) return;
+  Entry* entry = find(row);
+  if (contents.empty() || contents.size() > budget_bytes_ / kRereadShare) {
+    if (entry != nullptr) drop(*entry);
+    return;
+  }
+  if (entry == nullptr) entry = add(row);
+  CachedKey::Leaves leaves;
+  leaves.append("", contents);
+  bytes_ -= entry->leaves.bytes();
+  std::exchange(entry->leaves, {});  // An assignment would keep the old page's memory.
+  entry->leaves.learn("", "", std::move(leaves));
+  bytes_ += entry->leaves.bytes();
+  if (bytes_ > budget_bytes_) free_memory();
 }
 
 // ---- Indexes ------------------------------------------------------------------------------------
@@ -360,12 +402,6 @@ void KeyCache::recount_indexes(Entry& entry) {
 void KeyCache::note_use_of_indexes(Entry& entry) {
   Indexes& all = *entry.indexes;
   all.rounds = 1 + static_cast<std::size_t>(std::bit_width(all.charged / kIndexBytesPerRound));
-  if (all.charged > budget_bytes_ - budget_bytes_ / kOthersShare) {
-    large_ = &entry;
-    ++uses_of_large_;
-  } else if (large_ == &entry) {
-    large_ = nullptr;
-  }
 }
 
 bool KeyCache::keeps_indexes(Entry& entry) {
@@ -383,7 +419,6 @@ bool KeyCache::keeps_indexes(Entry& entry) {
 
 void KeyCache::drop_indexes(Entry& entry) {
   if (entry.indexes == nullptr) return;
-  if (large_ == &entry) large_ = nullptr;
   std::erase(held_, &entry);
   bytes_ -= entry.indexes->charged;
   if (entry.indexes->was_truncated) truncated_bytes_ -= entry.indexes->charged;
@@ -399,12 +434,9 @@ void KeyCache::drop_indexes(Entry& entry) {
 // ---- The budget ---------------------------------------------------------------------------------
 
 std::size_t KeyCache::limit() const {
-  const auto without_records = [](const Entry& entry) {
-    return bytes_of(entry) - entry.leaves.bytes() + entry.indexes->charged;
-  };
-  std::size_t staying = large_ == nullptr ? 0 : without_records(*large_);
+  std::size_t staying = 0;
   for (const Entry* entry : held_)
-    if (entry != large_) staying += without_records(*entry);
+    staying += bytes_of(*entry) - entry->leaves.bytes() + entry->indexes->charged;
   return std::max(budget_bytes_, staying + budget_bytes_ / kOthersShare);
 }
 
@@ -437,14 +469,13 @@ void KeyCache::free_memory() {
   }
 }
 
-KeyCache::Excess KeyCache::excess() const {
-  Excess excess{.bytes = bytes_ - std::min(bytes_, budget_bytes_), .uses = uses_of_large_};
-  if (large_ != nullptr) excess.prefix = {large_->prefix.data(), large_->prefix.size()};
-  return excess;
-}
-
-void KeyCache::drop_excess() {
-  if (large_ != nullptr && large_->indexes.use_count() == 1) drop(*large_);
+void KeyCache::set_budget(std::size_t bytes) {
+  budget_bytes_ = bytes;
+  // Filters are not evicted, so they must fit into the least that limit() leaves.
+  if (filter_bytes_ > budget_bytes_ / kOthersShare) {
+    filters_.clear();
+    bytes_ -= std::exchange(filter_bytes_, 0);
+  }
   if (bytes_ > budget_bytes_) free_memory();
 }
 

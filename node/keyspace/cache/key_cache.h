@@ -5,10 +5,9 @@
 // engine's tombstones are skipped only once. A key that does not exist usually costs no seek at all
 // (key_filter.h). In other buckets, each storage key is cached by itself.
 //
-// A key's indexes (key_indexes.h) count against the same budget. Eviction uses the CLOCK algorithm,
-// and keeps indexes longer than records, because they can only be rebuilt as a whole. Pinned indexes,
-// and those of one oversized key, may exceed the budget. A quarter of it then remains for the rest.
-// A key is *oversized* if its indexes take more than three quarters of the budget.
+// A key's in-memory indexes (key_indexes.h) and the rows of stored indexes count against the same
+// budget. Eviction uses the CLOCK algorithm, and keeps in-memory indexes longer than records, because
+// they can only be rebuilt as a whole. They may exceed the budget only while a command pins them.
 //
 // The cache reflects the batch under construction, so it must be cleared if a commit fails. It
 // verifies checksums when it loads records, and reports DATA_LOSS. Not thread-safe.
@@ -33,6 +32,8 @@
 
 namespace kv {
 
+class IndexedKeys;
+
 class KeyCache {
  public:
   // Identifies a Redis key. The storage key of each leaf is `prefix` followed by the leaf's name.
@@ -40,6 +41,9 @@ class KeyCache {
     Partition partition;
     std::string_view prefix;
     std::uint64_t leaves_in_partition = 0;  // Sizes the partition's KeyFilter.
+    // The partition's keys with a stored index, or null. In those, the cache does not read ahead where
+    // it may meet the tombstones of many removed elements.
+    const IndexedKeys* indexed = nullptr;
   };
 
   // The last load may exceed `budget_bytes`. With a budget of 0, no record is kept.
@@ -85,20 +89,21 @@ class KeyCache {
   void invalidate_indexes(const Name& key, bool only_truncated = false);
   void invalidate_indexes_under(const Name& keys);
 
+  // Returns a cached row of a stored index, whose key in the engine is `row.prefix`. The result is
+  // valid until the next call.
+  std::optional<std::string_view> find_row(const Name& row);
+  // Caches such a row, or forgets it if `contents` is empty. It has no effect during a scan, in
+  // which no row can change.
+  void put_row(const Name& row, std::string_view contents);
+
   void clear();
   // Returns the memory in use.
   std::size_t bytes() const { return bytes_; }
-
-  // Describes how the cache exceeds its budget.
-  struct Excess {
-    std::size_t bytes = 0;  // The memory beyond the budget.
-    // The key with oversized indexes, or empty if there is none. It is valid until the next call.
-    std::string_view prefix{};
-    std::uint64_t uses = 0;  // How often oversized indexes have been used.
-  };
-  Excess excess() const;
-  // Evicts the oversized key unless it is pinned, and whatever else exceeds the budget.
-  void drop_excess();
+  std::size_t budget() const { return budget_bytes_; }
+  // Changes the budget, and evicts what exceeds it.
+  void set_budget(std::size_t bytes);
+  // Returns how often keys and rows have been looked up, which tells a busy cache from an idle one.
+  std::uint64_t lookups() const { return lookups_; }
 
  private:
   struct Indexes : KeyIndexes {
@@ -127,9 +132,13 @@ class KeyCache {
   Entry* add(const Name& key);
   // Returns null if the budget is 0, or if the key is not cached and a scan is running.
   Entry* find_or_add(const Name& key);
-  // Loads up to `most_leaves` leaves from the engine, starting at the name `from`.
+  // Loads up to `most_leaves` leaves from the engine, from the name `from` to at most `until`. An empty
+  // `until` means no upper bound.
   absl::Status load(const storage::View& view, const Name& key, Entry& entry, std::string_view from,
-                    std::size_t most_leaves);
+                    std::string_view until, std::size_t most_leaves);
+  // Loads what is worth caching when a command asks for a leaf whose page is unknown.
+  absl::Status load_around(const storage::View& view, const Name& key, Entry& entry,
+                           std::string_view leaf);
   // Reads one record from the engine into `stored_`.
   absl::StatusOr<std::string_view> get_stored(const storage::View& view, const Name& key,
                                               std::string_view leaf);
@@ -148,7 +157,7 @@ class KeyCache {
   std::size_t limit() const;
   void free_memory();
 
-  const std::size_t budget_bytes_;
+  std::size_t budget_bytes_;
   std::size_t bytes_ = 0;
   std::vector<std::unique_ptr<Entry>> entries_;
   std::vector<Entry*> indexed_;  // The entries that have indexes.
@@ -158,8 +167,7 @@ class KeyCache {
   std::size_t filter_bytes_ = 0;     // The filters' share of `bytes_`.
   std::size_t truncated_bytes_ = 0;  // The truncated indexes' share of `bytes_`.
   Entry* last_ = nullptr;            // The entry found last. A command asks for it many times.
-  Entry* large_ = nullptr;           // The last used entry with oversized indexes.
-  std::uint64_t uses_of_large_ = 0;
+  std::uint64_t lookups_ = 0;
   std::vector<Entry*> held_;  // The entries that the clock hand found pinned.
   std::size_t hand_ = 0;      // The position of the clock hand in `entries_`.
   int scans_ = 0;             // The number of running scans. Nothing may move during one.

@@ -38,6 +38,11 @@ class KeyIndex {
   State state() const { return state_; }
   // Enters `state` with an empty list of changed leaves.
   void begin(State state);
+  // Makes the index invalid, and frees its content.
+  void discard() {
+    begin(State::kInvalid);
+    content.reset();
+  }
 
   // Says that a rebuild may have to skip many hidden leaves, so that more changes are worth tracking.
   void expect_hidden_leaves() { has_hidden_leaves_ = true; }

@@ -13,8 +13,9 @@ namespace kv::sim {
 class KeyspaceOnDisk final : public ReplicaOnDisk {
  public:
   // Creates replica `number` of `replicas`, with a key cache of `cache_bytes`.
-  explicit KeyspaceOnDisk(std::size_t number, std::size_t replicas = 3, std::size_t cache_bytes = 0)
-      : ReplicaOnDisk(number, replicas), cache_bytes_(cache_bytes) {
+  explicit KeyspaceOnDisk(std::size_t number, std::size_t replicas = 3, std::size_t cache_bytes = 0,
+                          const IndexLimits& limits = {})
+      : ReplicaOnDisk(number, replicas), cache_bytes_(cache_bytes), limits_(limits) {
     on_open();
   }
 
@@ -24,10 +25,11 @@ class KeyspaceOnDisk final : public ReplicaOnDisk {
 
  private:
   void on_open() override {
-    keyspace_.emplace(**this, &keyspace_events_, &cache_.emplace(cache_bytes_));
+    keyspace_.emplace(**this, &keyspace_events_, &cache_.emplace(cache_bytes_), limits_);
   }
 
   const std::size_t cache_bytes_;
+  const IndexLimits limits_;
   KeyspaceEvents keyspace_events_;
   std::optional<KeyCache> cache_;
   std::optional<Keyspace> keyspace_;

@@ -27,7 +27,7 @@ class HashAccessor {
     const Order& all;
     Order::Span expired;  // The ranks in `all` that are skipped.
     std::size_t size() const { return all.size() - expired.size(); }
-    const std::string& at(std::size_t i) const {
+    std::string at(std::size_t i) const {
       return all.at(i < expired.first ? i : i + expired.size()).name;
     }
   };

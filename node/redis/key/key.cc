@@ -14,7 +14,7 @@ Key::Key(const Keyspace& keyspace, const storage::View& view, WallMs now,
   if (orders != nullptr) view_.use_index(orders_);
   // A single-partition database puts a marker before each name, which counts against the limit.
   writes_.check_size("key", view_.stored_name().size(),
-                     kMaxKeyBytes - (database.is_single_partition ? storage::kWhole.size() : 0));
+                     kMaxKeyBytes - (database.is_single_partition() ? storage::kWhole.size() : 0));
 }
 
 }  // namespace kv::redis

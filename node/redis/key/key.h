@@ -1,7 +1,7 @@
 // One Redis key while a command works on it. This class only assembles the parts that do the work:
 //
 //   view()       what is visible of the key: its type, expiry and leaves
-//   orders()     sorted in-memory indexes of its elements (order.h)
+//   orders()     its elements by rank (order.h)
 //   elements()   reads of many elements, which may take several *turns* (group commits) of the shard
 //   writes()     the changes that the command has asked for
 //   string(), hash(), list(), set(), sorted_set(), stream()   the operations of each data type

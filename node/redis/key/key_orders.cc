@@ -3,8 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/base/simulation.h"
+#include "node/keyspace/index/stored_indexes.h"
 #include "node/keyspace/layout/field_layout.h"
 #include "node/redis/key/leaves.h"
+#include "node/redis/key/memory_order.h"
+#include "node/redis/key/stored_order.h"
 #include "node/redis/table/arguments.h"
 #include "proto/shared/fixed_point.h"
 
@@ -12,26 +16,36 @@ namespace kv::redis {
 
 Order::Span expired_fields_in(const Order& fields, std::int64_t cutoff_ms) {
   const std::int64_t first_live = std::max<std::int64_t>(cutoff_ms, 0) + 1;
-  return {fields.count_before(1, ""), fields.count_before(static_cast<double>(first_live), "")};
+  const std::size_t without_ttl = fields.count_before(1, "");
+  if (without_ttl == fields.size()) return {without_ttl, without_ttl};
+  return {without_ttl, fields.count_before(static_cast<double>(first_live), "")};
 }
 
+KeyOrders::KeyOrders(KeyView& view, Orders* shared, bool at_once)
+    : view_(view), shared_(shared), at_once_(at_once) {
+  if (shared == nullptr) return;
+  // Even the first read of a key depends on whether it has a stored index.
+  StoredIndexes& indexes = view.keyspace().indexes();
+  if (const absl::Status loaded = indexes.catalog().load(view.storage_view()); !loaded.ok())
+    view.record_error(indexes.checked(loaded));
+}
+
+KeyOrders::~KeyOrders() = default;
+
 const Order& KeyOrders::of(char kind) {
-  static const Order kEmpty;
+  static const MemoryOrder kEmpty;
   if (view_.is_expired() || !view_.status().ok()) return kEmpty;
-  const auto some = [&](Order& into, const std::string& from, std::size_t& left) {
-    return read_some(kind, into, from.empty() ? layout::ordered_prefix(view_.prefix(), kind) : from,
-                     left);
-  };
-  const auto again = [&](Order& into, std::string_view leaf) { read_again(kind, into, leaf); };
-  KeyCache& cache = view_.keyspace().cache();
-  const KeyCache::Name key = cache_name();
-  if (pinned_ == nullptr) pinned_ = cache.indexes(key);
-  pinned_->use_horizon(view_.hidden().horizon);
-  const Order* order = shared_->current({cache, key, kind, some, again}, pinned_, at_once_);
-  if (order != nullptr && view_.status().ok()) return *order;
-  if (!view_.status().ok()) cache.invalidate_indexes(key);
-  if (view_.status().ok()) defer();
-  return kEmpty;
+  bool is_building = false;
+  const Order* order = stored(kind, &is_building);
+  if (order == nullptr && view_.status().ok()) order = in_memory(kind, !is_building);
+  if (order == nullptr && view_.status().ok()) {
+    if (build_stored(kind))
+      order = stored(kind);
+    else if (view_.status().ok())
+      defer();
+  }
+  if (order == nullptr || !view_.status().ok()) return kEmpty;
+  return *order;
 }
 
 std::size_t KeyOrders::element_count() {
@@ -47,8 +61,14 @@ void KeyOrders::defer() {
   view_.record_error(absl::UnavailableError("the key is large and has yet to be read"));
 }
 
-bool KeyOrders::is_in_memory(char kind) const {
-  return Orders::has(view_.keyspace().cache(), cache_name(), kind);
+bool KeyOrders::is_indexed(char kind) { return is_in_memory(kind) || stored(kind) != nullptr; }
+
+bool KeyOrders::has_stored_index() {
+  return view_.keyspace().indexes().catalog().keys().may_have(view_.prefix()) &&
+         std::ranges::any_of(layout::kOrdered, [this](char kind) {
+           const Order* const order = stored(kind);
+           return order != nullptr && order->size() > 0;
+         });
 }
 
 ElementIndex::FieldCounts KeyOrders::count_fields(std::int64_t cutoff_ms) {
@@ -61,22 +81,92 @@ ElementIndex::FieldCounts KeyOrders::count_fields(std::int64_t cutoff_ms) {
   return counts;
 }
 
-std::optional<std::string> KeyOrders::read_some(char kind, Order& order, const std::string& from,
-                                                std::size_t& left) {
-  constexpr std::size_t kBytesAtOnce = 1 << 20;
-  std::optional<std::string> next;
+// ---- Stored orders ------------------------------------------------------------------------------
+
+const Order* KeyOrders::stored(char kind, bool* is_building) {
+  StoredIndexes& indexes = view_.keyspace().indexes();
+  if (!indexes.catalog().keys().may_have(view_.prefix(), kind)) return nullptr;
+  const std::string prefix = layout::ordered_prefix(view_.prefix(), kind);
+  const auto found = indexes.find(view_.storage_view(), {view_.prefix(), prefix, kind});
+  view_.record_error(found.status());
+  if (!found.ok() || !found->has_value() || !(*found)->is_valid_under(view_.hidden()))
+    return nullptr;
+  if (!(*found)->is_complete()) {
+    if (is_building != nullptr) *is_building = true;
+    return nullptr;
+  }
+  KV_MARK(kStoredIndexUsed);
+  if (is_in_memory(kind)) {
+    KeyCache& cache = view_.keyspace().cache();
+    cache.indexes(cache_name())->of(kind).discard();
+    cache.charge(cache_name());
+  }
+  auto at = std::ranges::find_if(stored_, [&](const auto& each) { return each->kind() == kind; });
+  if (at == stored_.end()) at = stored_.insert(at, std::make_unique<StoredOrder>(view_, kind));
+  (*at)->open(**found);
+  return at->get();
+}
+
+bool KeyOrders::build_stored(char kind) {
+  const std::string prefix = layout::ordered_prefix(view_.prefix(), kind);
+  // The first step is taken in any case, so that the next attempt need not probe the leaves again.
+  bool must_step = !view_.keyspace().indexes().catalog().keys().may_have(view_.prefix(), kind);
+  while (std::exchange(must_step, false) || at_once_ || !shared_->is_spent()) {
+    const std::size_t allowed = at_once_ ? shared_->leaves_at_once() : shared_->left();
+    std::size_t budget = allowed;
+    const auto is_complete = view_.keyspace().indexes().build(
+        view_.storage_view(), {view_.prefix(), prefix, kind}, view_.hidden(), budget);
+    shared_->spend(allowed - budget);
+    view_.record_error(is_complete.status());
+    if (!is_complete.ok() || *is_complete) return is_complete.ok();
+  }
+  return false;
+}
+
+// ---- Orders in memory ---------------------------------------------------------------------------
+
+bool KeyOrders::is_in_memory(char kind) const {
+  const KeyIndexes* const indexes = view_.keyspace().cache().find_indexes(cache_name());
+  const KeyIndex* const index = indexes == nullptr ? nullptr : indexes->find(kind);
+  return index != nullptr && index->state() != KeyIndex::State::kInvalid &&
+         index->content != nullptr;
+}
+
+const Order* KeyOrders::in_memory(char kind, bool may_scan) {
+  using State = KeyIndex::State;
+  KeyCache& cache = view_.keyspace().cache();
+  if (pinned_ == nullptr) pinned_ = cache.indexes(cache_name());
+  pinned_->use_horizon(view_.hidden().horizon);
+  KeyIndex& index = pinned_->of(kind);
+  if (index.content == nullptr) index.content = std::make_unique<MemoryOrder>();
+  auto& order = static_cast<MemoryOrder&>(*index.content);
+  if (index.state() == State::kTracked && index.changes() == 0) return &order;
+
+  if (index.state() != State::kTracked) order.clear();
+  bool is_whole = index.state() != State::kInvalid || (may_scan && read_if_small(kind, order));
+  if (KV_PLANTED(kOrderStale) && index.changes() > 1) index.begin(State::kTracked);
+  index.visit_changed([&](std::string_view leaf) { read_again(kind, order, leaf); });
+  is_whole = is_whole && view_.status().ok();
+  index.begin(is_whole ? State::kTracked : State::kInvalid);
+  if (!is_whole) order.clear();
+  cache.charge(cache_name());
+  // A collection that has grown large keeps this order until its stored index is complete.
+  if (order.size() > shared_->leaves_at_once())
+    view_.keyspace().indexes().request(layout::ordered_prefix(view_.prefix(), kind));
+  return is_whole ? &order : nullptr;
+}
+
+bool KeyOrders::read_if_small(char kind, MemoryOrder& order) {
+  bool is_small = true;
+  std::size_t leaves = 0;
   std::size_t bytes = 0;
   std::string buffer;
   std::pair<std::string, std::string> added;  // The last member with an increment, and its sum.
   const auto add = [&](std::string_view leaf, std::string_view record) {
     const PolicyKind policy = layout::policy_named(leaf);
     std::optional<std::string> name = layout::element_of(leaf);
-    // Never stop between a member's increment and its assigned score, which follows it.
-    if (bytes > 0 && (left == 0 || bytes >= kBytesAtOnce) && name != added.first) {
-      next = view_.storage_key(leaf);
-      return false;
-    }
-    left -= std::min<std::size_t>(left, 1);
+    is_small = ++leaves <= shared_->leaves_at_once() && bytes < IndexLimits::kSmallBytes;
+    if (!is_small) return false;
     bytes += leaf.size() + record.size();
     const auto value = view_.value_in(policy, record, buffer);
     if (!value.has_value()) return view_.status().ok();
@@ -96,12 +186,12 @@ std::optional<std::string> KeyOrders::read_some(char kind, Order& order, const s
       order.put(*name, *score);
     return true;
   };
-  view_.visit_records({from, storage::prefix_end(layout::ordered_prefix(view_.prefix(), kind))},
-                      add);
-  return view_.status().ok() ? next : std::nullopt;
+  const std::string prefix = layout::ordered_prefix(view_.prefix(), kind);
+  view_.visit_records({prefix, storage::prefix_end(prefix)}, add);
+  return is_small;
 }
 
-void KeyOrders::read_again(char kind, Order& order, std::string_view changed) {
+void KeyOrders::read_again(char kind, MemoryOrder& order, std::string_view changed) {
   auto leaf = storage::leaf_named(changed);
   if (leaf.has_value() && layout::is_field_expiry_name(changed)) leaf->path.pop_back();
   if (!leaf.has_value() || leaf->path.size() > 2) return;

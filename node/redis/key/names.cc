@@ -1,6 +1,7 @@
 #include "node/redis/key/names.h"
 
 #include "node/base/wide_hash.h"
+#include "node/storage/collections.h"
 
 namespace kv::redis {
 namespace {
@@ -9,7 +10,6 @@ constexpr std::size_t kBeginning = 900;
 constexpr std::size_t kDigestBytes = 16;
 // Before the digest. It comes before whatever else may follow the beginning, and nobody gives such names.
 constexpr std::string_view kMark("\0\1\0short", 8);
-constexpr std::string_view kEmptyKey("\0\1\0empty", 8);
 
 }  // namespace
 
@@ -24,9 +24,11 @@ std::string stored_name(const std::string& name, std::size_t most) {
 }
 
 std::string stored_key(const std::string& key) {
-  return key.empty() ? std::string(kEmptyKey) : key;
+  return key.empty() ? std::string(storage::kEmptyUserKey) : key;
 }
 
-std::string shown_key(const std::string& stored) { return stored == kEmptyKey ? "" : stored; }
+std::string shown_key(const std::string& stored) {
+  return stored == storage::kEmptyUserKey ? "" : stored;
+}
 
 }  // namespace kv::redis

@@ -345,7 +345,7 @@ std::vector<StreamEntry> Stream::last_in(StreamId from, StreamId to, std::size_t
 // ---- Changes ------------------------------------------------------------------------------------------------------------
 
 void Stream::add(const StreamId& id, std::string content) {
-  if (!summary_.length.has_value() && key_.orders().is_in_memory(layout::kStreamEntries)) length();
+  if (!summary_.length.has_value() && key_.orders().is_indexed(layout::kStreamEntries)) length();
   added_ = StreamEntry{id, line_of(key_.stream().writer()), {}};
   const StreamEntry& entry = *added_;
   const std::string name = entry.name();
@@ -373,7 +373,7 @@ void Stream::put_back(StreamEntry entry) {
 
 void Stream::remove(const std::vector<StreamEntry>& entries) {
   look_for_first();
-  if (!summary_.length.has_value() && key_.orders().is_in_memory(layout::kStreamEntries)) length();
+  if (!summary_.length.has_value() && key_.orders().is_indexed(layout::kStreamEntries)) length();
   for (const StreamEntry& entry : entries) removed_.push_back(entry.name());
   if (summary_.length.has_value())
     *summary_.length -= std::min(*summary_.length, static_cast<std::int64_t>(entries.size()));

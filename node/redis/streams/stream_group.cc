@@ -349,7 +349,7 @@ std::string StreamGroup::pending_part(const StreamId& id) const {
 
 StreamGroup::Pending StreamGroup::to_pending(std::string_view part, std::string_view value) const {
   Pending pending;
-  part.remove_prefix(part_.size() + 2);
+  part.remove_prefix(std::min(part.size(), part_.size() + 2));  // It is empty after a failed read.
   pending.id = take_sorted(part).value_or(StreamId{});
   pending.line = part;
   const auto words = words_in(value, ' ', 3);

@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/keyspace/layout/score.h"
 #include "node/messages/redis_failure.h"
 
 namespace kv::redis {
@@ -47,16 +48,7 @@ bool is_infinite(std::string_view text) {
   return is_word(digits, "INF") || is_word(digits, "INFINITY");
 }
 
-std::optional<double> to_score(std::string_view text) {
-  if (is_infinite(text)) return text.starts_with('-') ? -HUGE_VAL : HUGE_VAL;
-  double score = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), score);
-  if (error == std::errc() && end == text.data() + text.size() && std::isfinite(score))
-    return score;
-  if (!to_decimal(text).has_value()) return std::nullopt;
-  // Converting the long double would round twice, and sometimes give the neighbouring double.
-  return std::strtod(std::string(text).c_str(), nullptr);
-}
+std::optional<double> to_score(std::string_view text) { return layout::parse_score(text); }
 
 std::string from_score(double score) {
   const double size = std::abs(score);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/base/check.h"
+#include "node/keyspace/index/index_builder.h"
 #include "node/keyspace/testing/keyspace_on_disk.h"
 #include "node/keyspace/visible_range.h"
 #include "node/redis/database/all_keys.h"
@@ -36,7 +37,7 @@ class Database {
   explicit Database(std::size_t number = 0, std::size_t replicas = 1,
                     std::size_t leaves_at_once = 2048, const KeyCounts::Limits& counts = {},
                     std::size_t cache_bytes = kCacheBytes)
-      : replica_(number, replicas, cache_bytes),
+      : replica_(number, replicas, cache_bytes, {.small_leaves = leaves_at_once}),
         orders_({.leaves_at_once = leaves_at_once}),
         counts_(
             replica_.keyspace_events().leaves, [](std::string_view) { return Partition{0}; },
@@ -147,6 +148,12 @@ class Database {
                "a disk without faults");
     });
   }
+  // Does the background work on stored indexes, for up to `leaves` leaves.
+  void build_indexes(std::size_t leaves = 1'000'000) {
+    replica_.change([&](Transaction& tx) {
+      KV_CHECK(kv::build_indexes(keyspace(), tx, leaves).ok(), "a disk without faults");
+    });
+  }
   // As a scan finds them, `page` at a time.
   std::vector<Item> items_shown(std::size_t page = 1000) {
     const storage::WriteBatch none;
@@ -216,6 +223,7 @@ class Database {
       const CountedReads counted(replica_.engine(), costs_);
       Transaction tx{storage::View(counted, plain.batch), plain.batch, plain.wall};
       change(tx);
+      keyspace().flush(tx.batch);
       for (const auto& [key, made] : tx.batch.changes())
         costs_.bytes_written += key.second.size() + made.value.value_or("").size();
     });

@@ -33,7 +33,7 @@ struct MemoryPlan {
 
   // The sizes that keep to them.
   std::uint64_t spare = 0;     // freed, and kept for reuse
-  std::uint64_t lendable = 0;  // of the block cache, to running Lua code and oversized key indexes
+  std::uint64_t lendable = 0;  // of the block cache, to running Lua code
   // A script's heap, with its garbage; if none is set, only the script's own limit counts.
   std::optional<std::uint64_t> max_script_heap_bytes{};
   std::uint64_t write_buffer_bytes = 0;

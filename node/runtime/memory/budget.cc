@@ -11,12 +11,11 @@ namespace kv {
 namespace {
 
 constexpr std::array<const char*, kMemoryKinds> kKindNames = {
-    "requests",        "redis_commands", "redis_replies", "messages",       "transactions",
-    "subscriptions",   "client_names",   "scripts",       "lua_states",     "running_scripts",
-    "merge_functions", "key_indexes",    "grpc_requests", "grpc_responses", "http_requests",
-    "http_responses",  "watchers",       "tracking",      "slow_log",       "without_login"};
-constexpr std::array kKindsOfWork = {MemoryKind::kRunningScripts, MemoryKind::kMergeFunctions,
-                                     MemoryKind::kKeyIndexes};
+    "requests",        "redis_commands", "redis_replies",  "messages",      "transactions",
+    "subscriptions",   "client_names",   "scripts",        "lua_states",    "running_scripts",
+    "merge_functions", "grpc_requests",  "grpc_responses", "http_requests", "http_responses",
+    "watchers",        "tracking",       "slow_log",       "without_login"};
+constexpr std::array kKindsOfWork = {MemoryKind::kRunningScripts, MemoryKind::kMergeFunctions};
 
 constexpr std::chrono::milliseconds kEnforceEvery{250};
 constexpr std::chrono::milliseconds kEnforceEveryWhenShort{10};

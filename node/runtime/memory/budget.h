@@ -5,8 +5,8 @@
 // touches nothing that threads share. When memory is short, caches shrink and clients with large
 // commands take turns. If that does not suffice, the largest consumers are disconnected (victims.h).
 //
-// Running Lua code and oversized key indexes are *work*: they cannot give way without failing a
-// command halfway. A reserved cache lends them memory before any client is slowed. Thread-safe.
+// Running Lua code is *work*: it cannot give way without failing a
+// command halfway. A reserved cache lends it memory before any client is slowed. Thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -41,7 +41,6 @@ enum class MemoryKind : std::uint8_t {
   kLuaStates,  // idle ones
   kRunningScripts,
   kMergeFunctions,
-  kKeyIndexes,    // beyond the key cache
   kGrpcRequests,  // that are not whole yet
   kGrpcResponses,
   kHttpRequests,

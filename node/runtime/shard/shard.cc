@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/mutex.h"
@@ -25,14 +24,11 @@
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/traits.h"
-#include "node/redis/key/names.h"
-#include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/cache_shares.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/thread_cpu.h"
 #include "node/runtime/shard/thread_name.h"
-#include "node/storage/collections.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -110,9 +106,8 @@ struct ConnectionReads {
 struct SyncEnded {
   std::uint64_t core = 0;  // the one that asked for it
 };
-struct ShrinkIndexes {};
 using Queued = std::variant<Asked, Received, PeerUp, PeerDown, WallHeard, NewTopology,
-                            TopologyHeard, NewSizeLimits, SyncEnded, ShrinkIndexes, Inspect, Look>;
+                            TopologyHeard, NewSizeLimits, SyncEnded, Inspect, Look>;
 
 Asked to_asked(ClientCommand&& command, Shard::OnCommand&& answer) {
   std::size_t bytes = 0;
@@ -254,8 +249,6 @@ struct Shard::Impl {
 
   void handle(Queued& item, Now at);
   void handle_request(Asked& asked, Now at);
-  void note_indexes(Instant at);
-  void shrink_indexes(Instant at);
   void execute(Effects& effects);
   bool changes_catalog(const storage::WriteBatch& batch) const;
   void start_over(const absl::Status& why);
@@ -297,11 +290,9 @@ struct Shard::Impl {
 
   std::atomic<std::uint64_t> catalog_changes{0};
   std::atomic<std::uint64_t> expired_keys{0};
-  std::atomic<Instant> busy_since{kNever};  // with this group or script
-  std::atomic<std::size_t> index_bytes{0};
+  std::atomic<Instant> busy_since{kNever};    // with this group or script
   std::atomic<std::size_t> bulk_commands{0};  // Transactional pushes in `bulk_queue` and `backlog`.
   std::atomic<std::size_t> large_read_bytes{0};
-  std::atomic<Instant> shrink_from{Instant{}};
 
   // Of the thread that executes the queue.
   std::vector<Queued> taken;
@@ -310,9 +301,6 @@ struct Shard::Impl {
   NewSizeLimits size_limits;   // likewise
   Instant log_failed_commit_from{};
   Instant resize_cache_from{};
-  std::uint64_t index_uses = 0;  // as in KeyCache::Excess
-  Instant index_used_at{};
-  log::Lasting large_indexes;
   std::optional<Core> core;
   std::uint64_t core_number = 0;  // of the current one
   std::uint64_t shown = 0;        // version of the topology
@@ -472,7 +460,6 @@ void Shard::Impl::execute_groups() {
     check_free_space(at);
     for (std::size_t i = first; i < last; ++i) handle(taken[i], at);
     handle_backlog(at);
-    note_indexes(at.mono);  // before the answers
     execute(core->flush(now()));
     large_read_bytes.store(core->large_read_bytes(), std::memory_order_relaxed);
   } while (last < taken.size());
@@ -540,8 +527,6 @@ void Shard::Impl::handle(Queued& item, Now at) {
   } else if (auto* sync = std::get_if<SyncEnded>(&item)) {
     // A core that started over meanwhile has synced by itself, and has asked for none of these.
     if (sync->core == core_number) core->step(Synced{}, at);
-  } else if (std::holds_alternative<ShrinkIndexes>(item)) {
-    shrink_indexes(at.mono);
   } else if (auto* inspect = std::get_if<Inspect>(&item)) {
     CoreStatus status = core->status(at);
     status.maintenance_backlog = core->maintenance_backlog(at);
@@ -594,27 +579,6 @@ void Shard::Impl::handle_request(Asked& asked, Now at) {
       },
       asked.request);
   if (asked.took != nullptr) asked.took(cpu_us() - began_us);
-}
-
-void Shard::Impl::note_indexes(Instant at) {
-  const KeyCache::Excess excess = core->key_cache().excess();
-  index_bytes.store(excess.bytes, std::memory_order_relaxed);
-  if (std::exchange(index_uses, excess.uses) != excess.uses) index_used_at = at;
-}
-
-void Shard::Impl::shrink_indexes(Instant at) {
-  constexpr std::size_t kShownBytes = 100;
-  note_indexes(at);
-  if (const std::string_view prefix = core->key_cache().excess().prefix; !prefix.empty()) {
-    const std::string key = redis::shown_key(storage::collection_of(prefix));
-    large_indexes.met(
-        "", absl::StrCat("memory is short, and the index of the key \"",
-                         absl::CEscape(key.substr(0, kShownBytes)), "\" in ",
-                         std::string(storage::bucket_of(prefix)),
-                         " exceeds the key cache: it is dropped whenever it is idle. Split that "
-                         "key, or raise limits.memory_bytes"));
-  }
-  if (after_ms(index_used_at, options.index_idle_ms) <= at) core->key_cache().drop_excess();
 }
 
 // The nodes that it names may be more.
@@ -929,16 +893,6 @@ bool Shard::is_hung(Instant now) const {
 }
 
 std::size_t Shard::held_bytes() const { return impl_->held_bytes + impl_->large_read_bytes; }
-
-std::size_t Shard::index_bytes() const { return impl_->index_bytes; }
-
-// The budget asks again and again while memory is short.
-void Shard::shrink_indexes() {
-  const Instant at = monotonic_now();
-  if (at < impl_->shrink_from.load()) return;
-  impl_->shrink_from = after_ms(at, impl_->options.index_idle_ms / 10);
-  impl_->post(ShrinkIndexes{});
-}
 
 void Shard::inspect(std::function<void(const CoreStatus&)> callback) {
   Inspect inspect{.callback = std::move(callback)};

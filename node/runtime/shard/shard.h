@@ -41,7 +41,6 @@ class Shard {
     CoreOptions core;
     std::size_t max_queued_requests = 10'000;
     std::size_t max_queued_bytes = 64 << 20;
-    std::int64_t index_idle_ms = 10'000;  // see shrink_indexes()
     std::uint64_t seed = 0;
     // If set, it sizes the key cache in place of `core.key_cache_bytes`.
     std::shared_ptr<CacheShares> cache_shares{};
@@ -144,11 +143,6 @@ class Shard {
   static constexpr std::int64_t kHungMs = 10'000;
 
   std::size_t held_bytes() const;  // of the requests that have no answer yet
-
-  std::size_t index_bytes() const;  // what indexes of large keys take beyond the key cache
-  // Drops them if no command has used them for `index_idle_ms`, and names the key in the log. One
-  // that is in use stays: each command would read it again, into as much memory. Returns at once.
-  void shrink_indexes();
 
   // Calls back with the state of the shard.
   void inspect(std::function<void(const CoreStatus&)> callback);

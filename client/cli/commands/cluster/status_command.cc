@@ -221,6 +221,9 @@ With -o json one object: nodes[], each with
   disk_format          of its data directory (see kv cluster upgrade)
   key_cache_bytes, max_key_cache_bytes
                        recently used keys in memory, with their indexes
+  stored_indexes, stored_index_resets
+                       large Redis collections with an index on disk, and how
+                       often an error has made a replica rebuild them
   pending_requests     requests of clients in progress
   queued_requests, queued_bytes
                        requests that wait; beyond the limits new ones are

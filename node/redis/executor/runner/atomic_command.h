@@ -27,7 +27,6 @@ class AtomicCommand {
       : keys_(keys),
         run_script_(run_script),
         at_(at),
-        attempt_(keys.orders()),
         deltas_before_(keys.delta_count()),
         at_once_(at_once),
         is_full_(is_full) {}
@@ -59,7 +58,6 @@ class AtomicCommand {
   KeyRunner& keys_;
   const redis::RunScript& run_script_;
   const CommandSite& at_;
-  const redis::Orders::Attempt attempt_;
   const std::size_t deltas_before_;
   const bool at_once_;
   bool is_full_;

@@ -190,6 +190,7 @@ std::optional<RedisReply> CommandRunner::run_on_low_disk(const CommandSite& at, 
 
 bool CommandRunner::needs_space_in_rehearsal(const CommandSite& at, const Args& args) {
   const Replica& real = keys_.keyspace_at(at.partition).replica();
+  keys_.keyspace_at(at.partition).flush(at.step.tx.batch);
   const ReadableView stored(at.step.tx.view);
   // Like a replica after a restart, the copy loads all other state from storage when it needs it.
   ScratchReplica scratch(

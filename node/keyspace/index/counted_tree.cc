@@ -1,0 +1,259 @@
+#include "node/keyspace/index/counted_tree.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "node/base/bytes.h"
+#include "node/base/simulation.h"
+
+namespace kv {
+namespace {
+
+// Both halves of a split page have at least two slots, however long the keys are.
+constexpr std::size_t kFewestSlotsToSplit = 4;
+
+// A page is a sequence of *slots* in key order. In a bottom page, a slot is a key after its length.
+// In an inner page, the key is a lower bound of a child's keys, and is followed by their number and
+// by the child's page number. The bound of the first child is ignored. All numbers are varints.
+struct TreeSlot {
+  std::string_view key{};
+  std::uint64_t size = 1;
+  std::uint64_t child = 0;
+  std::size_t begin = 0;  // The slot's offsets in its page.
+  std::size_t end = 0;
+};
+
+[[gnu::always_inline]] inline TreeSlot slot_at(std::string_view page, std::size_t at,
+                                               bool is_inner) {
+  ByteReader reader(page.substr(at));
+  TreeSlot slot{.key = reader.sized(), .begin = at};
+  if (is_inner) {
+    slot.size = reader.varint();
+    slot.child = reader.varint();
+  }
+  slot.end = page.size() - reader.left();
+  return slot;
+}
+
+std::string bottom_slot(std::string_view key) {
+  std::string slot;
+  append_sized(slot, key);
+  return slot;
+}
+
+std::string inner_slot(std::string_view lower_bound, std::uint64_t size, std::uint64_t child) {
+  std::string slot = bottom_slot(lower_bound);
+  append_varint(slot, size);
+  append_varint(slot, child);
+  return slot;
+}
+
+void set_child_size(std::string& page, const TreeSlot& slot, std::uint64_t size) {
+  std::string encoded;
+  append_varint(encoded, size);
+  const std::size_t old_bytes = varint_bytes(slot.size);
+  page.replace(slot.end - varint_bytes(slot.child) - old_bytes, old_bytes, encoded);
+}
+
+// Returns the slot of the child that `key` belongs to, and adds the earlier keys to `rank`.
+TreeSlot child_for(std::string_view page, std::string_view key, std::uint64_t& rank) {
+  TreeSlot slot = slot_at(page, 0, true);
+  while (slot.end < page.size()) {
+    const TreeSlot next = slot_at(page, slot.end, true);
+    if (key < next.key) break;
+    rank += slot.size;
+    slot = next;
+  }
+  return slot;
+}
+
+// Returns the slot of `key` in a bottom page, or an empty slot at the offset where it belongs. Adds
+// the earlier keys to `rank`.
+TreeSlot slot_for(std::string_view page, std::string_view key, std::uint64_t& rank) {
+  std::size_t at = 0;
+  for (; at < page.size(); ++rank) {
+    const TreeSlot slot = slot_at(page, at, false);
+    const int order = slot.key.compare(key);
+    if (order == 0) return slot;
+    if (order > 0) break;
+    at = slot.end;
+  }
+  return {.begin = at, .end = at};
+}
+
+// Returns the slot that contains the key of this rank, and makes `rank` relative to that slot.
+TreeSlot slot_of_rank(std::string_view page, bool is_inner, std::uint64_t& rank) {
+  TreeSlot slot = slot_at(page, 0, is_inner);
+  for (; rank >= slot.size && slot.end < page.size(); slot = slot_at(page, slot.end, is_inner))
+    rank -= slot.size;
+  return slot;
+}
+
+// Returns the shortest prefix of `upper` that is greater than `lower`.
+std::string_view shortest_bound(std::string_view lower, std::string_view upper) {
+  const auto common = std::ranges::mismatch(lower, upper).in2 - upper.begin();
+  return upper.substr(0, static_cast<std::size_t>(common) + 1);
+}
+
+}  // namespace
+
+void append_sortable(std::string& out, std::uint64_t number) {
+  std::array<char, sizeof number> bytes{};
+  for (std::size_t i = bytes.size(); i-- > 0; number >>= 8U) bytes[i] = static_cast<char>(number);
+  out.append(bytes.data(), bytes.size());
+}
+
+CountedTree::CountedTree(IndexRows& rows, const storage::View& view, std::string prefix,
+                         const Root& root, std::size_t page_bytes)
+    : rows_(rows),
+      view_(view),
+      row_(std::move(prefix)),
+      prefix_bytes_(row_.size()),
+      page_bytes_(page_bytes),
+      root_(root) {}
+
+std::string_view CountedTree::row_of(std::uint64_t page) const {
+  row_.resize(prefix_bytes_);
+  append_sortable(row_, page);
+  return row_;
+}
+
+absl::StatusOr<std::string_view> CountedTree::read(std::uint64_t page) const {
+  auto row = rows_.get(view_, row_of(page));
+  if (row.ok() && row->empty()) return broken_index_error();
+  return row;
+}
+
+std::uint64_t CountedTree::add_page(std::string contents) {
+  rows_.put(row_of(root_.next_page), std::move(contents));
+  return root_.next_page++;
+}
+
+// ---- Reads --------------------------------------------------------------------------------------
+
+absl::StatusOr<std::uint64_t> CountedTree::count_before(std::string_view key) const {
+  std::uint64_t rank = 0;
+  if (root_.size == 0) return rank;
+  auto page = read(root_.page);
+  for (std::uint64_t height = root_.height; height > 0 && page.ok(); --height)
+    page = read(child_for(*page, key, rank).child);
+  if (!page.ok()) return page.status();
+  slot_for(*page, key, rank);
+  return rank;
+}
+
+absl::Status CountedTree::visit(std::uint64_t first, std::uint64_t end,
+                                absl::FunctionRef<void(std::string_view key)> visit) const {
+  end = std::min(end, root_.size);
+  while (first < end) {
+    std::uint64_t rank = first;
+    auto page = read(root_.page);
+    for (std::uint64_t height = root_.height; height > 0 && page.ok(); --height)
+      page = read(slot_of_rank(*page, true, rank).child);
+    if (!page.ok()) return page.status();
+    std::size_t at = slot_of_rank(*page, false, rank).begin;
+    if (rank > 0) return broken_index_error();
+    for (; first < end && at < page->size(); ++first) {
+      const TreeSlot slot = slot_at(*page, at, false);
+      visit(slot.key);
+      at = slot.end;
+    }
+  }
+  return absl::OkStatus();
+}
+
+// ---- Changes ------------------------------------------------------------------------------------
+
+absl::Status CountedTree::insert(std::string_view key) {
+  if (root_.size++ == 0) {
+    root_.page = add_page(bottom_slot(key));
+    return absl::OkStatus();
+  }
+  const auto result = insert_below(root_.page, root_.height, key);
+  if (!result.ok() || !result->has_value()) return result.status();
+  const Split& upper = **result;
+  root_.page = add_page(inner_slot("", root_.size - upper.size, root_.page) +
+                        inner_slot(upper.lower_bound, upper.size, upper.page));
+  ++root_.height;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<CountedTree::Split>> CountedTree::insert_below(std::uint64_t page,
+                                                                            std::uint64_t height,
+                                                                            std::string_view key) {
+  const auto row = rows_.edit(view_, row_of(page));
+  if (!row.ok()) return row.status();
+  std::string& slots = **row;
+  std::uint64_t rank = 0;
+  if (height == 0) {
+    const TreeSlot slot = slot_for(slots, key, rank);
+    if (slot.end > slot.begin) return broken_index_error();
+    slots.insert(slot.begin, bottom_slot(key));
+    return split_if_full(slots, false);
+  }
+  const TreeSlot slot = child_for(slots, key, rank);
+  const auto result = insert_below(slot.child, height - 1, key);
+  if (!result.ok()) return result.status();
+  const std::optional<Split>& upper = *result;
+  if (upper.has_value())
+    slots.insert(slot.end, inner_slot(upper->lower_bound, upper->size, upper->page));
+  set_child_size(slots, slot, slot.size + 1 - (upper.has_value() ? upper->size : 0));
+  return split_if_full(slots, true);
+}
+
+std::optional<CountedTree::Split> CountedTree::split_if_full(std::string& page, bool is_inner) {
+  if (page.size() <= page_bytes_) return std::nullopt;
+  std::size_t slots = 0;
+  std::uint64_t upper_size = 0;
+  for (TreeSlot slot; slot.end < page.size(); ++slots) {
+    slot = slot_at(page, slot.end, is_inner);
+    upper_size += slot.size;
+  }
+  if (slots < kFewestSlotsToSplit) return std::nullopt;
+  KV_MARK(kIndexPageSplit);
+  TreeSlot last;
+  for (std::size_t i = 0; i < slots / 2; ++i) {
+    last = slot_at(page, last.end, is_inner);
+    upper_size -= last.size;
+  }
+  const std::string_view next = slot_at(page, last.end, is_inner).key;
+  Split upper{std::string(is_inner ? next : shortest_bound(last.key, next)), upper_size,
+              add_page(page.substr(last.end))};
+  page.resize(last.end);
+  return upper;
+}
+
+// A page that loses its last slot is empty, so its row is erased.
+absl::Status CountedTree::erase(std::string_view key) {
+  if (root_.size == 0) return broken_index_error();
+  --root_.size;
+  std::uint64_t rank = 0;
+  auto row = rows_.edit(view_, row_of(root_.page));
+  for (std::uint64_t height = root_.height; height > 0 && row.ok(); --height) {
+    const TreeSlot slot = child_for(**row, key, rank);
+    if (slot.size == 1)
+      (*row)->erase(slot.begin, slot.end - slot.begin);
+    else
+      set_child_size(**row, slot, slot.size - 1);
+    row = rows_.edit(view_, row_of(slot.child));
+  }
+  if (!row.ok()) return row.status();
+  const TreeSlot slot = slot_for(**row, key, rank);
+  if (slot.end == slot.begin) return broken_index_error();
+  (*row)->erase(slot.begin, slot.end - slot.begin);
+  return (*row)->empty() ? shrink() : absl::OkStatus();
+}
+
+absl::Status CountedTree::shrink() {
+  for (; root_.height > 0; --root_.height) {
+    const auto page = read(root_.page);
+    if (!page.ok()) return page.status();
+    const TreeSlot first = slot_at(*page, 0, true);
+    if (first.end < page->size()) break;
+    rows_.erase(row_of(std::exchange(root_.page, first.child)));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace kv
