@@ -101,6 +101,7 @@ class RoundTrip(FileTest):
         self.move_in(source, cluster, "--databases 1,17:2")
         self.assertEqual([cluster("GET from", db=db) for db in range(3)], [None, b"1", b"17"])
         self.kv(cluster, f"import {source.file} --databases 9", 2, "database 17 with 3 keys")
+        self.kv(cluster, "import - --databases 9", 2, "no database that has keys", stdin=source.file.read_bytes())
         self.kv(cluster, "import - --databases 1", 2, "for snapshots", stdin=b"a\tb\n")
         self.kv(cluster, "bucket create redis5 --policy strict")
         cluster("SET from strict EX 9000", db=5)

@@ -80,11 +80,20 @@ void RdbStreams::begin_key(const std::string& key, std::int64_t expires_ms) {
                     expires_ms);
 }
 
+void RdbStreams::report_gone(const std::string& key) const {
+  dialogue_.say(
+      absl::StrCat("left out: ", migrate::describe({database_, key}),
+                   ": the stream has expired, or was deleted or renamed, during the export"));
+}
+
 void RdbStreams::write_small(const migrate::Words& keys) {
   dialogue_.stop_if_interrupted();
   for (const migrate::KeyCopy& copy : server_.read(database_, keys)) {
     if (!copy.error.empty()) throw unreadable_stream(copy.key.name, copy.error);
-    if (!copy.value.has_value()) continue;
+    if (!copy.value.has_value()) {
+      report_gone(copy.key.name);
+      continue;
+    }
     if (copy.value->type != rdb::Type::kStream)
       throw unreadable_stream(copy.key.name, "a client has replaced it meanwhile. Export again");
     std::string bytes;
@@ -105,7 +114,7 @@ migrate::Reply RdbStreams::ask(const std::string& key, const migrate::Words& com
 // lacks.
 void RdbStreams::write_large(const FoundStream& found) {
   const std::string& key = found.key;
-  if (ask(key, {"EXISTS", key}).number == 0) return;
+  if (ask(key, {"EXISTS", key}).number == 0) return report_gone(key);
   rdb::Stream stream;
   const migrate::Reply groups = ask(key, {"XINFO", "GROUPS", key});
   for (const migrate::Reply& group : groups.items) stream.groups.push_back(read_group(key, group));
@@ -115,7 +124,7 @@ void RdbStreams::write_large(const FoundStream& found) {
   const Entries entries = read_entries(found, last.text, packs);
   constexpr std::int64_t kNoSuchKey = -2;
   const std::int64_t expires_ms = ask(key, {"PEXPIRETIME", key}).number;
-  if (expires_ms == kNoSuchKey) return;
+  if (expires_ms == kNoSuchKey) return report_gone(key);
   stream.last = std::max(stream_id_in(last), entries.last);
   stream.deleted = stream_id_in(reply_field(info, "max-deleted-entry-id"));
   stream.added =

@@ -19,7 +19,7 @@ class RdbStreams {
 
   // Only notes the stream, because a scan that pauses for long loses its snapshot.
   void add(const FoundStream& stream);
-  // Writes those that still exist.
+  // Writes those that still exist, and names the others.
   void write_all();
 
  private:
@@ -34,6 +34,7 @@ class RdbStreams {
   void write_large(const FoundStream& found);
   Entries read_entries(const FoundStream& found, const std::string& last_id, Spool& packs);
   rdb::StreamGroup read_group(const std::string& key, const migrate::Reply& info);
+  void report_gone(const std::string& key) const;
   void begin_key(const std::string& key, std::int64_t expires_ms);
   migrate::Reply ask(const std::string& key, const migrate::Words& command);
 

@@ -13,6 +13,7 @@
 namespace kv::cli {
 namespace {
 
+constexpr char kNothingChosen[] = "--databases names no database that has keys";
 constexpr char kAfterSnapshot[] =
     "more data follows the snapshot, as in an append-only file. Load that into Redis, and SAVE";
 
@@ -66,7 +67,7 @@ std::uint64_t check_snapshot(std::streambuf& bytes, const migrate::DatabaseMap& 
   for (const auto& [database, count] : left_out)
     dialogue.say(
         absl::StrCat("left out: database ", database, " with ", with_commas(count), " keys"));
-  if (keys == 0 && !left_out.empty()) throw BadInput("--databases names no database that has keys");
+  if (keys == 0 && !left_out.empty()) throw BadInput(kNothingChosen);
   return keys;
 }
 
@@ -101,6 +102,8 @@ ExitCode import_snapshot(Input& input, TextSource& source, bool accepts_base,
     copier.load_snapshot(bytes, keys);
     if (!is_end_of_transfer(bytes)) throw BadInput(kAfterSnapshot);
     stop_at_size_limit(outcome, guard.verify());
+    if (keys + copier.stored() + rejections.count() == 0 && !settings.databases.named().empty())
+      throw BadInput(kNothingChosen);
   } catch (const BadInput& error) {
     throw migrate::Fatal(kUsage, absl::StrCat(outcome, error.what()));
   } catch (const std::ios::failure& error) {
