@@ -79,7 +79,8 @@ void Migration::forget_earlier_run() {
     if (!used.contains(database) && !target.is_empty(database))
       dialogue.say(absl::StrCat("database ", database,
                                 " is now empty at the source, and keeps its keys in Dunlin. If "
-                                "they are from the earlier copy, delete them with FLUSHDB"));
+                                "they are from the earlier copy, run FLUSHDB in database ",
+                                *target.databases().target_of(database), " of Dunlin"));
   state.databases.clear();
   state.shards.clear();
   state.size_guard.clear();

@@ -63,9 +63,8 @@ void Server::connect() {
 }
 
 void Server::reject(const std::string& command, const Reply& reply) const {
-  throw Fatal(
-      reply.text.starts_with("NOPERM") ? kNotAllowed : kRefused,
-      absl::StrCat(name(), " rejects ", command, ", which a migration needs: ", reply.text));
+  throw Fatal(reply.text.starts_with("NOPERM") ? kNotAllowed : kRefused,
+              absl::StrCat(name(), " rejects ", command, ", which kv needs: ", reply.text));
 }
 
 Reply Server::select(std::uint64_t database) {
@@ -261,7 +260,8 @@ Server connect_target(const TargetSettings& settings, const std::string& writer,
     if (info.is_error()) throw Broken(info.text);
     if (info_field(info.text, "dunlin_version").empty())
       throw Fatal(kUsage,
-                  "the target is not a node of Dunlin; --to HOST:PORT names a node's Redis port");
+                  "the server is not a node of Dunlin; name a node's Redis port with --to "
+                  "HOST:PORT (--from in kv export)");
     if (const Reply set = link.ask({"CLIENT", "LEVEL", level}); set.is_error())
       throw Broken(set.text);
     // Nodes of earlier versions reject this, and always show whole databases.
