@@ -343,6 +343,10 @@ class WithHelm(Scenarios):
             self.assertEqual({pod.recipe["image"] for pod in release.nodes().values()}, {f"dunlin:{tag}" if tag else TAG})
             self.assertEqual(release.pod(0).environment()["DUNLIN_FOUNDERS"], "0")
             release.expect_serving(3)
+            guards = "get statefulset dunlin -o jsonpath={.spec.updateStrategy.type},{.spec.template.spec.terminationGracePeriodSeconds}"
+            self.assertEqual(release.kubectl(guards), "RollingUpdate,31536000")
+            release.helm("upgrade --wait --reset-then-reuse-values")
+            self.assertEqual(release.kubectl(guards), "OnDelete,600")
             release.helm("rollback 1 --wait")
             release.expect_serving(3)
             release.end()

@@ -43,7 +43,7 @@ class Release:
     def try_helm(self, line):
         print(f"{time.strftime('%T')} {self.namespace}: helm {line}", flush=True)
         action, *flags = shlex.split(line)
-        chart = {"install": [self.chart], "upgrade": [self.chart, "--reuse-values"]}.get(action, [])
+        chart = {"install": [self.chart], "upgrade": [self.chart, "--reset-then-reuse-values" if "--reset-then" in line else "--reuse-values"]}.get(action, [])
         return subprocess.run([self.program, "-n", self.namespace, action, self.name, *chart, *flags], capture_output=True, text=True)
 
     def helm(self, line):

@@ -1,4 +1,6 @@
-{{- $name := include "dunlin.name" . -}}
+{{- $name := include "dunlin.name" . }}
+{{- /* Empty at a first install, and in `helm template`. */}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 # Outside the pod template, so that scaling restarts no pod.
 apiVersion: v1
 kind: ConfigMap
@@ -30,7 +32,16 @@ spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel # a node without data is not ready without the others
-  updateStrategy: { type: OnDelete } # the controller replaces the pods, since Kubernetes would not wait for one that is down
+  {{- $gracePeriod := .Values.terminationGracePeriodSeconds }}
+  {{- if and $live (not (dig "metadata" "annotations" "dunlin/revision" "" $live)) }}
+  # The first upgrade from 0.3.0 only takes over this default, since server-side apply cannot remove a field that it does not own.
+  # Until the next upgrade, the old grace period must hold updates back.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  {{- $gracePeriod = $live.spec.template.spec.terminationGracePeriodSeconds }}
+  {{- else }}
+  # The controller replaces the pods, since Kubernetes would not wait for one that is down.
+  updateStrategy: { type: OnDelete{{ if $live }}, rollingUpdate: null{{ end }} }
+  {{- end }}
   selector:
     matchLabels: {{- include "dunlin.nodeLabels" . | nindent 6 }}
   template:
@@ -40,7 +51,7 @@ spec:
       annotations: {{ merge (dict) .Values.podAnnotations (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "tmp") | toJson }}
     spec:
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ int $gracePeriod }}
       {{- include "dunlin.pod" . | nindent 6 }}
         - { name: tmp, emptyDir: {} } # where `kv migrate` keeps a snapshot
         {{- with .Values.redis.passwordSecret }}
@@ -151,7 +162,7 @@ spec:
         resources:
           {{- /* Kubernetes rejects any change of this template, so the controller grows the claims themselves. */}}
           {{- $size := .Values.storage.size }}
-          {{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
+          {{- range dig "spec" "volumeClaimTemplates" list $live }}
           {{- $size = .spec.resources.requests.storage }}
           {{- end }}
           requests: { storage: {{ quote $size }} }
