@@ -9,7 +9,7 @@ data:
   DUNLIN_PEERS: {{ include "dunlin.peers" . | quote }}
   {{- /* An upgrade can repair a failed first install, but never allows founding if that did not. */}}
   {{- $wasAllowed := dig "data" "DUNLIN_FOUNDERS" "" (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-peers")) }}
-  {{- if and .Values.found (not .Values.join) (or .Release.IsInstall $wasAllowed) }}
+  {{- if and .Values.found (not .Values.join) (or .Release.IsInstall $wasAllowed) (not (dig "status" "readyReplicas" 0 $live)) }}
   # Once the cluster works, the controller creates the ConfigMap {{ $name }}-founded, which overrides this with 0.
   DUNLIN_FOUNDERS: {{ quote .Values.replicas }}
   {{- end }}

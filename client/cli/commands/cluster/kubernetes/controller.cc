@@ -13,6 +13,7 @@
 #include "client/cli/commands/cluster/kubernetes/network.h"
 #include "client/cli/commands/cluster/kubernetes/quantity.h"
 #include "client/cli/commands/cluster/kubernetes/rollout.h"
+#include "client/cli/commands/cluster/probes.h"
 #include "client/cli/commands/io/output.h"
 
 namespace kv::cli::kubernetes {
@@ -215,7 +216,11 @@ class Controller {
       case RolloutStep::Action::kWait:
         return absl::UnavailableError(name + " is not ready");
       case RolloutStep::Action::kDelete:
-        status = api_.remove("pods/" + name, deletion);
+        // An unready node may only be stalled, and hold writes that another replica still lacks.
+        if (step.pod.state == Pod::State::kUnready &&
+            !is_port_closed(absl::StrCat(name, ".", wish_.domain, ":7101")))
+          status = check_safe_to_stop(name);
+        if (status.ok()) status = api_.remove("pods/" + name, deletion);
         break;
       case RolloutStep::Action::kEvict: {
         // An eviction counts against the disruption budget, so it cannot coincide with a drain.

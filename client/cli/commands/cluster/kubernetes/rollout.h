@@ -30,7 +30,7 @@ struct RolloutStep {
     kDone,   // All pods are ready and up to date.
     kWait,   // Nothing may be replaced until `pod` is ready.
     kEvict,  // All pods are ready. Replace `pod` once its node is safe to stop.
-    kDelete  // `pod` serves no clients, and the update may repair it. Replace it now.
+    kDelete  // `pod` serves no clients, and the update may repair it. The budget does not apply.
   };
 
   Action action = Action::kDone;
