@@ -153,8 +153,7 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
                                              transfers_of);
   replication_.emplace(options_.replication, peer_states_, replicas_, engine_, *sender_, *receiver_,
                        Rng(rng_.next()));
-  add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, commands_.key_locks(), strict_,
-                        disk_filter_);
+  add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, commands_.key_locks(), strict_);
   Effects none;
   Step before_all{{}, {storage::View(engine_, none.batch), none.batch, {}}, none};
   follow_replicas(before_all);
@@ -268,6 +267,8 @@ void Core::handle(Step& step, WallHeard& event) {
 void Core::handle(Step&, DiskSpaceChanged& event) {
   disk_filter_.update(!event.low_disk.empty(), event.full_until);
   receiver_->set_low_disk(disk_filter_.is_low());
+  for (auto& [partition, replica] : replicas_)
+    keyspace_of(replica).indexes().set_low_disk(disk_filter_.is_low());
   timelines_->set_disk(disk_filter_.is_low(), event.full_until);
   replication_->set_space({disk_filter_.is_low(), event.full_until, [this](Partition each) {
                              return commands_.needs_repair(each) ||

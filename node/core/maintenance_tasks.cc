@@ -252,12 +252,9 @@ class OrphanSegmentsTask final : public MaintenanceTask {
 // Builds the stored indexes of large Redis collections, unless disk space is low.
 class BuildIndexesTask final : public MaintenanceTask {
  public:
-  explicit BuildIndexesTask(const LowDiskFilter& disk) : disk_(disk) {}
-
   std::string_view name() const override { return "build_indexes"; }
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
-    if (disk_.is_low()) return 0;
     const std::size_t share = budget.has_clients ? budget.entries / kLeafCost + 1 : budget.entries;
     auto done = build_indexes(keyspace_of(replica), step.tx, share);
     if (done.ok() && *done >= share) return budget.entries;
@@ -267,9 +264,6 @@ class BuildIndexesTask final : public MaintenanceTask {
   std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const override {
     return index_backlog(keyspace_of(replica), query.view, query.max_scanned);
   }
-
- private:
-  const LowDiskFilter& disk_;
 };
 
 // Forgets the request ids that clients may no longer repeat, and rebuilds their filters after a restart.
@@ -343,14 +337,14 @@ class TrimConflictsTask final : public MaintenanceTask {
 
 void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& options,
                            const PeerStates& peer_states, HlcClock& hlc, const KeyLocks& key_locks,
-                           const StrictKeys& strict, const LowDiskFilter& disk) {
+                           const StrictKeys& strict) {
   scheduler.add(std::make_unique<PruneLogTask>());
   scheduler.add(std::make_unique<CutLogTask>(options, peer_states));
   scheduler.add(std::make_unique<DueVersionsTask>(peer_states, strict));
   scheduler.add(std::make_unique<ExpiredKeysTask>(options, peer_states, hlc, key_locks));
   scheduler.add(std::make_unique<LazyDeletesTask>(peer_states, hlc));
   scheduler.add(std::make_unique<OrphanSegmentsTask>(peer_states, hlc));
-  scheduler.add(std::make_unique<BuildIndexesTask>(disk));
+  scheduler.add(std::make_unique<BuildIndexesTask>());
   scheduler.add(std::make_unique<RequestIdsTask>(options, peer_states));
   scheduler.add(std::make_unique<StripContextsTask>(peer_states, hlc));
   scheduler.add(std::make_unique<TrimConflictsTask>());

@@ -4,7 +4,6 @@
 #pragma once
 
 #include "node/base/hlc.h"
-#include "node/core/low_disk_filter.h"
 #include "node/core/maintenance.h"
 #include "node/core/options.h"
 #include "node/redis/executor/key_locks.h"
@@ -17,6 +16,6 @@ namespace kv {
 // replica to have a Keyspace.
 void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& options,
                            const PeerStates& peer_states, HlcClock& hlc, const KeyLocks& key_locks,
-                           const StrictKeys& strict, const LowDiskFilter& disk);
+                           const StrictKeys& strict);
 
 }  // namespace kv

@@ -23,6 +23,7 @@ kv_library(kv_redis_executor
 kv_test(executor_test SRCS executor/executor_test.cc executor/key_locks_test.cc executor/routing/pieces_test.cc DEPS kv_redis_executor)
 kv_test(redis_test SRCS strings/bitmaps_test.cc strings/text_test.cc table/command_table_test.cc table/commands_test.cc costs_test.cc eviction/size_ranges_test.cc database/flush_test.cc sorted_sets/geo_test.cc glob_test.cc strings/hyperloglogs_test.cc interleavings_test.cc database/key_counts_test.cc key_events_test.cc database/key_listing_test.cc large_keys_test.cc lists/lists_test.cc key/key_test.cc key/names_test.cc generic/sort_test.cc generic/times_test.cc sorted_sets/sorted_sets_test.cc
         TIMEOUT 150 DEPS kv_redis)
+kv_test(stored_indexes_test SRCS stored_indexes_test.cc TIMEOUT 150 DEPS kv_redis)
 kv_test(dump_test SRCS generic/dump_test.cc DEPS kv_rdb kv_redis rapidcheck rapidcheck_gtest)
 kv_test(streams_test SRCS merged_numbers_test.cc regions_test.cc streams/streams_test.cc generic/types_test.cc DEPS kv_redis)
 kv_test(field_ttls_test SRCS generic/merged_ttls_test.cc hashes/field_ttls_test.cc DEPS kv_redis)

@@ -88,28 +88,42 @@ TEST(LargeKeys, WhatAPeerChangesIsKeptWithinTheBudget) {
   EXPECT_GE(read_anew, 3U);
 }
 
-TEST(LargeKeys, AnOrderOutlastsOtherKeysWhileItIsUsedAndNoLonger) {
-  for (const std::size_t members : {100, 400}) {  // it fits, or it does not
-    Database db(0, 1, kLeavesAtOnce, {}, kBudget);
-    db.run(add_members("k", 0, members));
+TEST(LargeKeys, AnOrderInMemoryOutlastsOtherKeysWhileItIsUsedAndNoLonger) {
+  Database db(0, 1, 2048, {}, kBudget);
+  db.run(add_members("k", 0, 100));
+  const auto reads_all_to_count = [&](std::size_t members) {
+    db.take_costs();
     EXPECT_EQ(db.run("SCARD k"), std::to_string(members));
-    const std::size_t turns = db.turns();
-    const auto use_others = [&](std::size_t first, std::size_t count) {
-      for (std::size_t i = first; i < first + count; ++i)
-        db.run({"RPUSH", std::to_string(i), std::string(500, 'v')});
-    };
-    for (std::size_t i = 0; i < 10; ++i) {
-      use_others(12 * i, 12);
-      db.run(add_members("k", members + i, 1));
-      EXPECT_EQ(db.run("SCARD k"), std::to_string(members + i + 1));
-      EXPECT_EQ(bytes_in(db) <= kBudget, members == 100);
-    }
-    EXPECT_EQ(db.turns(), turns) << members;
-    use_others(1000, 600);
-    EXPECT_LE(bytes_in(db), kBudget) << members;
-    EXPECT_EQ(db.run("SCARD k"), std::to_string(members + 10));
-    EXPECT_GT(db.turns(), turns) << members;
+    return db.take_costs().entries > members / 2;
+  };
+  reads_all_to_count(100);
+  const auto use_others = [&](std::size_t first, std::size_t count) {
+    for (std::size_t i = first; i < first + count; ++i)
+      db.run({"RPUSH", std::to_string(i), std::string(500, 'v')});
+  };
+  for (std::size_t i = 0; i < 10; ++i) {
+    use_others(12 * i, 12);
+    db.run(add_members("k", 100 + i, 1));
+    EXPECT_FALSE(reads_all_to_count(101 + i));
+    EXPECT_LE(bytes_in(db), kBudget);
   }
+  use_others(1000, 600);
+  EXPECT_LE(bytes_in(db), kBudget);
+  EXPECT_TRUE(reads_all_to_count(110));
+}
+
+TEST(LargeKeys, ThatExceedTheBudgetAreUsedInTurnWithinIt) {
+  Database db(0, 1, kLeavesAtOnce, {}, kBudget);
+  for (const char* key : {"a", "b"}) db.run(add_members(key, 0, 400));
+  db.build_indexes();
+  const std::size_t turns = db.turns();
+  for (int left = 399; left > 300; --left)
+    for (const std::string key : {"a", "b"}) {
+      db.run("SPOP " + key);
+      EXPECT_EQ(db.run("SCARD " + key), std::to_string(left));
+      EXPECT_LE(bytes_in(db), kBudget);
+    }
+  EXPECT_EQ(db.turns(), turns);
 }
 
 TEST(LargeKeys, TwoThatDoNotFitBesideEachOtherAreBothRead) {
@@ -130,7 +144,7 @@ TEST(LargeKeys, TwoThatDoNotFitBesideEachOtherAreBothRead) {
 }
 
 TEST(LargeKeys, AnOrderIsReadAnewIfThatIsCheaperThanCatchingUp) {
-  Database db(0, 1, kLeavesAtOnce);
+  Database db;
   db.run(filled("ZADD", 100, true));
   EXPECT_EQ(db.run("ZCARD k"), "100");
   const auto note = [&](std::size_t distinct) {
@@ -143,13 +157,13 @@ TEST(LargeKeys, AnOrderIsReadAnewIfThatIsCheaperThanCatchingUp) {
     }
     return indexes->of(layout::kSortedField).changes();
   };
-  const std::size_t turns = db.turns();
-  EXPECT_LT(note(10), 100U);
+  const std::size_t distinct = note(10);
+  EXPECT_GE(distinct, 10U);
+  EXPECT_LT(distinct, 100U);
   EXPECT_EQ(db.run("ZCARD k"), "100");
-  EXPECT_EQ(db.turns(), turns);
+  db.run("ZADD k 1 new");
   EXPECT_EQ(note(10'000), 0U);
-  EXPECT_EQ(db.run("ZCARD k"), "100");
-  EXPECT_GT(db.turns(), turns);
+  EXPECT_EQ(db.run("ZCARD k"), "101");
 }
 
 // ---- Deleted ------------------------------------------------------------------------------------

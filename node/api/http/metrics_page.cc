@@ -129,6 +129,7 @@ void add_status(Page& page, const v1::StatusResponse& status) {
       const bool is_total = field.number() == v1::StatusResponse::kCpuMsFieldNumber ||
                             field.number() == v1::StatusResponse::kWriteStallMsFieldNumber ||
                             field.number() == v1::StatusResponse::kReplicasDiscardedFieldNumber ||
+                            field.number() == v1::StatusResponse::kStoredIndexResetsFieldNumber ||
                             field.number() == v1::StatusResponse::kRolledBackWritesFieldNumber;
       add_field(page, "dunlin_", is_total ? MetricType::kCounter : MetricType::kGauge, field,
                 {{{}, &status}});

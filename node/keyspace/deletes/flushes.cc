@@ -31,6 +31,11 @@ auto* find_pending_flush(Map& by_prefix, std::string_view storage_key) {
 
 }  // namespace
 
+const Flush* Flushes::stored(std::string_view storage_key) const {
+  const auto it = by_prefix_.find(database_prefix(storage_key));
+  return it == by_prefix_.end() ? nullptr : &it->second;
+}
+
 const Flush* Flushes::pending(std::string_view storage_key) const {
   return has_pending_ ? find_pending_flush(by_prefix_, storage_key) : nullptr;
 }

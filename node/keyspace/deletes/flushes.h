@@ -50,6 +50,8 @@ class Flushes {
   // Returns the number of stored flushes, pending or not.
   std::size_t size() const { return by_prefix_.size(); }
   bool has_pending() const { return has_pending_; }
+  // Returns the flush of the storage key's database, pending or not, or null.
+  const Flush* stored(std::string_view storage_key) const;
   // Returns the pending flush of the storage key's database, or null.
   const Flush* pending(std::string_view storage_key) const;
   // Like pending(), but also returns null if the sweep has passed the key.

@@ -20,11 +20,11 @@ class GrowthSampler {
 
   // Records a new leaf, and returns whether its collection is picked.
   bool note_added(std::string_view prefix) {
+    // The counters are reassigned now and then, so that one collection cannot mask another forever.
+    if (++added_ % kReassignAfter == 0) multiplier_ *= kOddConstant;
     std::uint32_t& growth = counter_of(prefix);
     if (++growth < interval_) return false;
     growth = 0;
-    // Other collections share counters from now on, so that a busy one cannot mask another forever.
-    multiplier_ *= kOddConstant;
     return true;
   }
 
@@ -34,6 +34,7 @@ class GrowthSampler {
 
  private:
   static constexpr unsigned kBits = 5;
+  static constexpr std::uint64_t kReassignAfter = 8192;
   static constexpr std::uint64_t kOddConstant = 0x9e3779b97f4a7c15;
 
   std::uint32_t& counter_of(std::string_view prefix) {
@@ -41,6 +42,7 @@ class GrowthSampler {
   }
 
   const std::size_t interval_;
+  std::uint64_t added_ = 0;
   std::uint64_t multiplier_ = 1;
   std::array<std::uint32_t, 1U << kBits> counters_{};
 };

@@ -20,11 +20,12 @@ absl::StatusOr<bool> StoredIndexes::build(const storage::View& view, const Colle
                                           const Hidden& hidden, std::size_t& budget) {
   auto found = find(view, collection);
   if (!found.ok()) return found.status();
-  if (found->has_value() && !(*found)->is_valid_under(hidden)) {
+  if (found->has_value() && !is_valid(collection, **found, hidden)) {
     catalog_.drop(collection, **found);
     found->reset();
   }
-  IndexHeader header = found->has_value() ? **found : catalog_.create(collection, hidden);
+  IndexHeader header =
+      found->has_value() ? **found : catalog_.create(collection, with_flush(collection, hidden));
   if (header.is_complete()) return true;
 
   std::vector<Item> items;
@@ -35,9 +36,15 @@ absl::StatusOr<bool> StoredIndexes::build(const storage::View& view, const Colle
   if (!status.ok()) return status;
   spend_budget(budget, more ? budget : items.size());
   status = IndexWriter(replica_, leaves_, catalog_, view, collection, header).extend(items, more);
-  if (status.ok()) return !more && header.is_valid_under(hidden);
+  if (status.ok()) return !more && is_valid(collection, header, hidden);
   reset();
   return status;
+}
+
+Hidden StoredIndexes::with_flush(const Collection& collection, Hidden hidden) const {
+  if (const Flush* const flush = lazy_deletes_.flushes().stored(collection.key))
+    hidden.join(flush->lazy_delete.hidden);
+  return hidden;
 }
 
 absl::Status StoredIndexes::checked(absl::Status status) {
@@ -77,12 +84,12 @@ absl::Status StoredIndexes::follow(const storage::View& view, const Collection& 
   auto found = catalog_.find(view, collection);
   if (!found.ok() || !found->has_value()) return found.status();
   IndexHeader& header = **found;
-  // What scrub replaces may not be what was indexed. And it is cheaper to drop the index of a deleted
-  // key than to follow its sweep.
-  const bool is_mended = change.cause == ChangeCause::kMend;
-  if (is_mended || (is_deleted && !header.hidden.seen.covers(deletes.joined().seen))) {
+  // What scrub replaces may not be what was indexed. And it is cheaper to index what survives a
+  // delete than to remove the rest from the tree.
+  if (change.cause == ChangeCause::kMend ||
+      (is_deleted && !header.hidden.seen.covers(deletes.joined().seen))) {
     catalog_.drop(collection, header);
-    if (is_mended) catalog_.enqueue(collection.prefix);
+    catalog_.enqueue(collection.prefix);
     return absl::OkStatus();
   }
   if (!header.covers(change.key)) return absl::OkStatus();

@@ -38,6 +38,16 @@ class StoredIndexes {
   absl::StatusOr<std::optional<IndexHeader>> find(const storage::View& view,
                                                   const Collection& collection);
 
+  // True if the index shows the collection as a reader sees it, from whom `hidden` is hidden.
+  bool is_valid(const Collection& collection, const IndexHeader& header,
+                const Hidden& hidden) const {
+    return header.is_valid_under(with_flush(collection, hidden));
+  }
+
+  // While disk space is low, indexes are kept up to date, but nobody should call build().
+  bool may_build() const { return may_build_; }
+  void set_low_disk(bool is_low) { may_build_ = !is_low; }
+
   // Adds up to `budget` leaves, at least one, to the collection's index, and takes them from the
   // budget. It first begins a new index, unless there is one that is valid under `hidden`. Returns
   // true if the index is complete and valid, or if the collection has no leaves and so needs none.
@@ -58,6 +68,9 @@ class StoredIndexes {
   void note_change(const storage::View& view, const ObjectChange& change, bool is_visible);
 
  private:
+  // Adds what the database's stored flush hides, even if its sweep has passed the key. The sweep
+  // starts again after a restart, and that must not make the index invalid.
+  Hidden with_flush(const Collection& collection, Hidden hidden) const;
   absl::Status follow(const storage::View& view, const Collection& collection,
                       const ObjectChange& change, bool is_visible);
   void reset();
@@ -70,6 +83,7 @@ class StoredIndexes {
   GrowthSampler growth_;
   std::string requested_;
   std::uint64_t resets_ = 0;
+  bool may_build_ = true;
 };
 
 }  // namespace kv

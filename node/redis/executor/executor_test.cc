@@ -5,6 +5,7 @@
 
 #include "node/coordinator/failover/timelines.h"
 #include "node/coordinator/testing/node_alone.h"
+#include "node/keyspace/index/stored_indexes.h"
 #include "node/keyspace/keyspace.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/messages/redis_failure.h"
@@ -123,6 +124,11 @@ class CommandsTest : public testing::Test {
     std::vector<std::string> args{"SADD", key};
     for (int i = 0; i < 40; ++i) args.push_back("m" + std::to_string(i));
     return args;
+  }
+
+  void forget_indexes() {
+    cache_.clear();
+    for (auto& [partition, keyspace] : keyspaces_) keyspace.indexes().catalog().distrust();
   }
 
   // Makes this node the primary of all partitions, while the others are away for a moment.
@@ -645,7 +651,7 @@ TEST_F(CommandsTest, WhatTakesLongLetsOthersGoOnAndKeepsItsKeyInOrder) {
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(turns(30), (std::vector<std::string>{"40", "40"}));
 
-  cache_.clear();  // nothing of it is in memory any more
+  forget_indexes();
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(start({"GET", "other"}), "\"v\"");
   EXPECT_EQ(start({"SREM", "large", "m1"}), "");
@@ -680,7 +686,7 @@ TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
   EXPECT_EQ(start({"SADD", "c", "target"}), "");
   EXPECT_EQ(turns(90), (std::vector<std::string>{"40", "1", "1"}));
   EXPECT_EQ(start({"SMISMEMBER", "c", "source", "target", "m7"}), "[0 1 1]");
-  cache_.clear();  // nothing of it is in memory any more
+  forget_indexes();
   EXPECT_EQ(start(redis::encode({{}, {{"RENAME", "large", "c"}, {"SCARD", "c"}}})), "");
   EXPECT_EQ(turns(60), std::vector<std::string>{"[OK 40]"});
 }
@@ -697,7 +703,7 @@ TEST_F(CommandsTest, ATransactionGetsThroughKeysThatDoNotFitInMemoryTogether) {
   EXPECT_EQ(start(redis::encode({{}, {{"SCARD", "a"}, {"SCARD", "b"}, {"SCARD", "c"}}})), "");
   EXPECT_EQ(turns(150), std::vector<std::string>{"[200 200 200]"});
   EXPECT_EQ(start({"GET", "other"}), "nil");
-  EXPECT_LT(cache_.bytes(), 100U << 10) << "one of them stays at most";
+  EXPECT_LE(cache_.bytes(), cache_.budget());
 }
 
 TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
@@ -789,7 +795,7 @@ TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(turns(10), std::vector<std::string>{"40"});
 
-  cache_.clear();
+  forget_indexes();
   EXPECT_EQ(start({"SCARD", "large"}), "");
   now_.mono = after_ms(now_.mono, 20'000);
   const std::vector<std::string> answers = turns(1);

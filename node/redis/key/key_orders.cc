@@ -87,12 +87,13 @@ const Order* KeyOrders::stored(char kind, bool* is_building) {
   StoredIndexes& indexes = view_.keyspace().indexes();
   if (!indexes.catalog().keys().may_have(view_.prefix(), kind)) return nullptr;
   const std::string prefix = layout::ordered_prefix(view_.prefix(), kind);
-  const auto found = indexes.find(view_.storage_view(), {view_.prefix(), prefix, kind});
+  const Collection collection{view_.prefix(), prefix, kind};
+  const auto found = indexes.find(view_.storage_view(), collection);
   view_.record_error(found.status());
-  if (!found.ok() || !found->has_value() || !(*found)->is_valid_under(view_.hidden()))
+  if (!found.ok() || !found->has_value() || !indexes.is_valid(collection, **found, view_.hidden()))
     return nullptr;
   if (!(*found)->is_complete()) {
-    if (is_building != nullptr) *is_building = true;
+    if (is_building != nullptr) *is_building = indexes.may_build();
     return nullptr;
   }
   KV_MARK(kStoredIndexUsed);
@@ -108,6 +109,12 @@ const Order* KeyOrders::stored(char kind, bool* is_building) {
 }
 
 bool KeyOrders::build_stored(char kind) {
+  if (!view_.keyspace().indexes().may_build()) {
+    view_.record_error(absl::ResourceExhaustedError(
+        "the key is large and has no index yet, and the disk is too full to build one. Free some "
+        "space, or delete the key"));
+    return false;
+  }
   const std::string prefix = layout::ordered_prefix(view_.prefix(), kind);
   // The first step is taken in any case, so that the next attempt need not probe the leaves again.
   bool must_step = !view_.keyspace().indexes().catalog().keys().may_have(view_.prefix(), kind);
@@ -157,6 +164,10 @@ const Order* KeyOrders::in_memory(char kind, bool may_scan) {
 }
 
 bool KeyOrders::read_if_small(char kind, MemoryOrder& order) {
+  // While no stored index can be built, every order that fits in the key cache counts as small.
+  const bool may_build = view_.keyspace().indexes().may_build();
+  const std::size_t room =
+      std::max(view_.keyspace().cache().budget() / 2, IndexLimits::kSmallBytes);
   bool is_small = true;
   std::size_t leaves = 0;
   std::size_t bytes = 0;
@@ -165,7 +176,8 @@ bool KeyOrders::read_if_small(char kind, MemoryOrder& order) {
   const auto add = [&](std::string_view leaf, std::string_view record) {
     const PolicyKind policy = layout::policy_named(leaf);
     std::optional<std::string> name = layout::element_of(leaf);
-    is_small = ++leaves <= shared_->leaves_at_once() && bytes < IndexLimits::kSmallBytes;
+    is_small = may_build ? ++leaves <= shared_->leaves_at_once() && bytes < IndexLimits::kSmallBytes
+                         : order.bytes() < room;
     if (!is_small) return false;
     bytes += leaf.size() + record.size();
     const auto value = view_.value_in(policy, record, buffer);
