@@ -66,7 +66,7 @@ class Export : public ClientCommand {
     const auto work = [&](const migrate::TargetSettings& port, const migrate::Dialogue& dialogue) {
       // Streams are read at the level of the scan, and by their database numbers in Dunlin.
       migrate::Server server = migrate::connect_target(
-          {port.nodes, name_of(level_or(options, client::Level::kQuorum))}, "", dialogue);
+          {port.nodes, cli::name_of(level_or(options, client::Level::kQuorum))}, "", dialogue);
       export_rdb({port.databases, prefix_, field_ttls_}, options, client, server, dialogue,
                  console.out);
       return kOk;
