@@ -26,9 +26,9 @@ std::uint64_t cursor_of_element(const std::string& name) {
 std::optional<std::string> find(Call& call, char kind, std::uint64_t cursor) {
   if (auto known = call.cursors.use(cursor); known.has_value()) return known;
   const Order& order = call.key.orders().of(kind);
-  constexpr std::size_t kAtOnce = 1024;
-  for (std::size_t first = 0; first < order.size(); first += kAtOnce)
-    for (Order::Element& each : order.in({first, std::min(first + kAtOnce, order.size())}))
+  constexpr std::size_t kNamesPerRead = 1024;
+  for (std::size_t first = 0; first < order.size(); first += kNamesPerRead)
+    for (Order::Element& each : order.in({first, std::min(first + kNamesPerRead, order.size())}))
       if (cursor_of_element(each.name) == cursor) return std::move(each.name);
   return std::nullopt;
 }

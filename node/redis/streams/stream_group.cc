@@ -70,7 +70,7 @@ std::vector<StreamGroup> StreamGroup::all(Key& key) {
   std::vector<std::string> parts;
   for (std::size_t at = 0; at < order.size();) {
     std::string part = order.at(at).name;
-    part.resize(std::min(part.find(kBeside), part.size()));
+    part.erase(std::ranges::find(part, kBeside), part.end());
     at = order.count_before(0, part + kByDigest);  // behind all that is its
     parts.push_back(std::move(part));
   }
