@@ -225,7 +225,7 @@ class ChangingOwners(Case):
         nodes = self.nodes = self.enterContext(Nodes(3, CLUSTER_MODE))
         self.fill(self.wire("n1", "CLIENT MODE STANDALONE"))
         # No configuration names both the new node and an old one.
-        nodes.ports["n4"] = {kind: next(PORTS) for kind in PORT_KINDS}
+        nodes.ports["n4"] = {kind: int(next(PORTS)) for kind in PORT_KINDS}
         config = nodes.folder / "n4.toml"
         addresses = (f'{kind} = "{nodes.address("n4", kind)}"' for kind in PORT_KINDS)
         config.write_text("\n".join([CLUSTER_MODE, "[[node]]", 'id = "n4"', *addresses]))
