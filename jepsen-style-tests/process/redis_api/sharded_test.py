@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from harness.nodes import Nodes, eventually
+from harness.nodes import Nodes
 from harness.wire import Wire
 
 SHARDED, SLOTS = 1, 2
@@ -32,7 +32,6 @@ class Partitions(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.nodes = cls.enterClassContext(Nodes(4, "partitions = 8"))
-        eventually(lambda: all(map(cls.nodes.has_voted, cls.nodes.ids)), "the vote on the disk format")
         cls.nodes.kv("bucket", "create", f"redis{SHARDED}", "--policy", "redis", "--sharded")
         cls.nodes.kv("bucket", "create", f"redis{SLOTS}", "--policy", "redis", "--slots")
 

@@ -42,23 +42,31 @@ def contents(client: redis.Redis) -> dict[str, list[object]]:
     return {key: run(client, key, f"{read}; PEXPIRETIME K") for key, (_, _, read) in KEYS.items()}
 
 
-class ReleasedNode(Nodes):
-    """One node that runs the release until upgrade() is called."""
+class ReleasedNodes(Nodes):
+    """Nodes that run the release until they are replaced."""
 
-    def __init__(self) -> None:
-        super().__init__(1, "replicas = 1")
-        self.launchers["n1"] = ["sh", "-c", 'shift; exec "$0" "$@"', str(RELEASE / "kvnode")]
+    def __init__(self, count: int = 1) -> None:
+        super().__init__(count, f"replicas = {min(count, 3)}")
+        for node in self.ids:
+            self.launchers[node] = ["sh", "-c", 'shift; exec "$0" "$@"', str(RELEASE / "kvnode")]
         self.format = 2
 
     def has_voted(self, node: str) -> bool:
         return bool(json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] == self.format)
 
+    def replace(self, node: str) -> None:
+        self.stop(node)
+        self.launchers[node] = []
+        self.start(node)
+
     def upgrade(self) -> None:
-        self.stop("n1")
-        self.launchers["n1"], self.format = [], LATEST_FORMAT
-        self.start("n1")
+        """Replaces the remaining nodes of the release, and votes on the disk format."""
+        for node in self.ids:
+            if self.launchers[node]:
+                self.replace(node)
+        self.format = LATEST_FORMAT
         self.kv("cluster", "upgrade")
-        eventually(lambda: self.has_voted("n1"), "the vote on the disk format")
+        eventually(lambda: all(map(self.has_voted, self.ids)), "the vote on the disk format")
 
     def back_up_with_release(self, name: str) -> Path:
         folder = Path(self.folder, name)
@@ -73,7 +81,7 @@ class RedisUpgrade(unittest.TestCase):
             return contents(nodes.redis("n1"))
 
     def test_values_and_deadlines_stay(self) -> None:
-        node = self.enterContext(ReleasedNode())
+        node = self.enterContext(ReleasedNodes())
         client = node.redis("n1")
         for key, (create, _, _) in KEYS.items():
             run(client, key, create)
@@ -96,13 +104,31 @@ class RedisUpgrade(unittest.TestCase):
         self.assertEqual(contents(client), {key: [after[key][0], -1] for key in KEYS})
 
     def test_keys_expire_and_leave_the_disk(self) -> None:
-        node = self.enterContext(ReleasedNode())
+        node = self.enterContext(ReleasedNodes())
         creations = ["SET K a EX 5", "SET K a; EXPIRE K 5", "INCR K; EXPIRE K 5", "HSET K a 1; EXPIRE K 5"]
         for key in creations:
             run(node.redis("n1"), key, key)
         node.upgrade()
         eventually(lambda: node.redis("n1").exists(*creations) == 0, "the keys to expire")
         eventually(lambda: json.loads(node.kv("status", "-o", "json").stdout)["nodes"][0]["keys"] == 0, "garbage collection")
+
+    def test_a_sharded_database_works_during_a_rolling_upgrade(self) -> None:
+        nodes = self.enterContext(ReleasedNodes(4))
+        nodes.kv("bucket", "create", "redis0", "--policy", "redis", "--sharded")
+        tags = [f"{{{number}}}" for number in range(12)]
+        turn = 0
+        for change in (lambda: None, lambda: nodes.replace("n1"), lambda: nodes.replace("n2"), nodes.upgrade):
+            change()
+            for node in nodes.ids:
+                nodes.settle()
+                client, turn = nodes.redis(node), turn + 1
+                for tag in tags:
+                    a, b = tag + "a", tag + "b"
+                    self.assertEqual(client.incr(tag), turn)
+                    self.assertEqual(client.pipeline().mset({a: turn, b: 0}).rename(a, b).execute(), [True, True])
+                    self.assertEqual(client.mget(a, b), [None, str(turn)])
+                    self.assertEqual(client.evalsha(client.script_load("return redis.call('DEL', KEYS[1])"), 1, b), 1)
+                self.assertEqual((client.mget(tags), client.dbsize()), ([str(turn)] * len(tags), len(tags)))
 
 
 if __name__ == "__main__":
