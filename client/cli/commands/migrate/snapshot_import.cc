@@ -31,7 +31,8 @@ class SnapshotBytes : public PieceBuffer {
   SnapshotBytes(std::streambuf& source, bool accepts_base) : source_(source), head_(1024, '\0') {
     head_.resize(static_cast<std::size_t>(source.sgetn(head_.data(), std::ssize(head_))));
     std::stringbuf bytes(head_);
-    rdb::Snapshot beginning(bytes, head_.size());
+    constexpr std::size_t kMemoryOfProperty = 64 << 10;
+    rdb::Snapshot beginning(bytes, kMemoryOfProperty);
     beginning.next();
     if (beginning.is_append_only_base() && !accepts_base)
       throw migrate::Fatal(
