@@ -109,8 +109,9 @@ void CommandLine::declare_global_flags() {
       .choice("--level", options_.level, levels,
               "Consistency level [quorum, or as the cluster sets]")
       .environment("KV_LEVEL");
-  global_.duration("--timeout", options_.timeout, "Timeout of each request, at most 60s [2s]")
-      .environment("KV_TIMEOUT");
+  timeout_given_ =
+      global_.duration("--timeout", options_.timeout, "Timeout of each request, at most 60s [2s]")
+          .environment("KV_TIMEOUT");
   global_.choice("-o,--output", options_.output, outputs, "Output format [raw]")
       .environment("KV_OUTPUT");
 }
@@ -172,6 +173,8 @@ absl::Status CommandLine::finish() {
   options_.are_default_endpoints = !endpoints_given_.given();
   options_.bucket = std::string(absl::StripAsciiWhitespace(options_.bucket));
   options_.region = std::string(absl::StripAsciiWhitespace(options_.region));
+  if (!timeout_given_.given())
+    options_.timeout = std::max(options_.timeout, chosen().command->default_timeout());
   if (absl::Status status = client::check_timeout(options_.timeout); !status.ok()) return status;
   if (absl::Status status = chosen().flags->finish(); !status.ok()) return status;
   return chosen().command->check(options_);

@@ -49,6 +49,7 @@ class CommandLine {
   Flags global_;
   std::string endpoints_ = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103";
   Flag endpoints_given_;
+  Flag timeout_given_;
   std::map<std::string, Declared> commands_;
 };
 

@@ -4,6 +4,7 @@
 
 #include <absl/status/status.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <vector>
@@ -28,6 +29,9 @@ class Command {
 
   // After the arguments are read: what concerns more than one flag. kInvalidArgument names the flag.
   virtual absl::Status check(const Options&) { return absl::OkStatus(); }
+
+  // Raises the timeout of each request to this, unless the user has given one.
+  virtual std::chrono::milliseconds default_timeout() const { return {}; }
 
   // Prints the results and the errors.
   virtual ExitCode run(const Options& options, Console& console) = 0;

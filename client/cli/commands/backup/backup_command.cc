@@ -164,6 +164,8 @@ class BackupCommand : public Command {
     make_.declare(flags);
   }
 
+  std::chrono::milliseconds default_timeout() const override { return kBackupTimeout; }
+
   absl::Status check(const Options&) override {
     const bool inspects = first_ == "ls" || first_ == "verify";
     if (first_.empty() || inspects != has_path_.given())
@@ -235,7 +237,7 @@ CommandEntry backup_command() {
   constexpr const char* kHelp = R"help(
 kv backup DIR saves all buckets, keys and users in a new file in DIR, and prints
 its path. The file is compressed, has a checksum, and only its owner can read
-it. It is complete or absent. Clients may keep writing.
+it. It is complete or absent. Clients may keep writing. --timeout is 30s here.
 
 --keep removes older backups once the new one is on disk. It spares those of
 other clusters, and those with more than twice the records of the new one. If a

@@ -4,6 +4,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -11,6 +12,10 @@
 #include "client/cli/commands/backup/backup_file.h"
 
 namespace kv::cli {
+
+// The default timeout of the requests of backups and restores. They must also work while the nodes
+// are busy, for example with deleting flushed keys.
+constexpr std::chrono::seconds kBackupTimeout{30};
 
 struct ListedBackup {
   std::string path{};

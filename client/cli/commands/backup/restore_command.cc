@@ -111,6 +111,8 @@ class RestoreCommand : public ClientCommand {
     flags.base64("PREFIX is base64");
   }
 
+  std::chrono::milliseconds default_timeout() const override { return kBackupTimeout; }
+
   absl::Status check(const Options& options) override {
     if ((has_only_.given() && only_.empty()) || (has_into_.given() && into_.empty()))
       return absl::InvalidArgumentError("--only and --into need the name of a bucket");
@@ -340,7 +342,7 @@ keys, use kv import. If the bucket has lost most of its records in the newest
 backup of a directory, you must name the file.
 
 After Ctrl-C or a failure, the restore prints the --skip N that continues it.
-See also docs/backup.md.
+--timeout is 30s here. See also docs/backup.md.
 
 Exit code 2: the file is corrupt, or lacks what you named; 8: the target has
 keys; 4: the data is restored, but an admin has yet to run kv login required, or
