@@ -259,7 +259,7 @@ decltype(Message::body) any_body(std::size_t kind) {
           {"SET", any_bytes(), any_bytes()},
           *rc::gen::element(Level::kOne, Level::kAll),
           any_clock(),
-          coin(),
+          *rc::gen::element(BucketLayout::kHashed, BucketLayout::kSingle, BucketLayout::kSlots),
           coin() ? "" : "grant",
           coin(),
           *rc::gen::element(Durability::kOs, Durability::kDisk),
