@@ -71,7 +71,8 @@ class ClusterClients(unittest.TestCase):
 
     def writers_at(self, node: str) -> set[str]:
         """Returns the writers whose last command on a connection to the node was a write."""
-        clients = self.nodes.redis(node).client_list()
+        # CLIENT LIST includes the clients of the other nodes.
+        clients = [client for client in self.nodes.redis(node).client_list() if client["laddr"] == self.nodes.address(node, "redis")]
         return {client["name"] for client in clients if client["cmd"] in ("rpush", "evalsha")} & set(self.writers)
 
     def stored(self, writer: str, node: str) -> set[str]:
@@ -86,12 +87,13 @@ class ClusterClients(unittest.TestCase):
             process.stdin.write(f"{when}\n".encode())
             process.stdin.flush()
             self.assertTrue(select.select([process.stdout], [], [], PATIENCE)[0], f"{name} cannot write: {when}")
-            acknowledged = set(json.loads(process.stdout.readline()))
+            answer = json.loads(process.stdout.readline())
+            acknowledged = set(answer["acknowledged"])
             if name.endswith("bullmq"):
                 eventually(lambda: acknowledged <= self.stored(name, nodes[0]), f"the jobs: {when}", PATIENCE, 0.5)
             for node in nodes:
                 self.assertEqual(acknowledged - self.stored(name, node), set(), f"writes of {name} are missing at {node}: {when}")
-            print(f"{when}: {name} has {len(acknowledged)} acknowledged writes", flush=True)
+            print(f"{when}: {name} has {len(acknowledged)} acknowledged writes; the slowest took {answer['slowestMs']} ms", flush=True)
 
     def start_new_node(self, node: str, region: str) -> None:
         nodes = self.nodes

@@ -15,8 +15,9 @@ const nodes = ports.map((port) => ({ host: '127.0.0.1', port: Number(port) }));
 const reported = new Set();
 /** @param {unknown} error */
 function report(error) {
-  if (!reported.has(String(error))) console.error(`${name}: ${error}`);
-  reported.add(String(error));
+  const kind = String(error).replace(/\d+/g, '');
+  if (!reported.has(kind)) console.error(`${name}: ${error}`);
+  reported.add(kind);
 }
 
 /** @param {string} tag */
@@ -54,7 +55,7 @@ const libraries = {
     for (const tag of tags) {
       queues.set(tag, new Queue(`{${tag}}`, { connection }).on('error', report));
       // A job whose delivery was lost with a node is handed out again when its lock has expired.
-      const options = { connection, concurrency: 4, lockDuration: 10_000, stalledInterval: 5000, maxStalledCount: 100 };
+      const options = { connection, concurrency: 2, stalledInterval: 15_000, maxStalledCount: 100 };
       new Worker(`{${tag}}`, (job) => connection.rpush(listOf(tag), job.data), options).on('error', report);
     }
     return (tag, id) => queues.get(tag).add('append', id, { jobId: id, attempts: 100 });
@@ -65,19 +66,30 @@ async function main() {
   const write = await libraries[library]();
   const acknowledged = [];
   const requests = [];
+  let slowestMs = 0; // since the last answer
   readline.createInterface({ input: process.stdin }).on('line', (line) => requests.push(line)).on('close', () => process.exit());
   for (let round = 0; ; round++) {
     const isRequested = requests.length > 0;
-    const before = acknowledged.length;
-    const writes = tags.map((tag) => write(tag, `${tag}-${round}`).then(() => acknowledged.push(`${tag}-${round}`), report));
+    const began = Date.now();
+    let successes = 0;
+    const writes = tags.map(async (tag) => {
+      try {
+        await write(tag, `${tag}-${round}`);
+        acknowledged.push(`${tag}-${round}`);
+        successes++;
+      } catch (error) {
+        report(error);
+      }
+      slowestMs = Math.max(slowestMs, Date.now() - began);
+    });
     // A library may keep a command queued for a node that is down. That must not hold up the later rounds.
     await Promise.race([Promise.all(writes), sleep(10_000)]);
-    const ofThisRound = acknowledged.slice(before).filter((id) => id.endsWith(`-${round}`));
-    if (isRequested && ofThisRound.length === tags.length) {
-      console.log(JSON.stringify(acknowledged));
+    if (isRequested && successes === tags.length) {
+      console.log(JSON.stringify({ acknowledged, slowestMs }));
+      slowestMs = 0;
       if (requests.shift() === 'stop') return;
     }
-    await sleep(library === 'bullmq' ? 400 : 50);
+    await sleep(library === 'bullmq' ? 1000 : 100);
   }
 }
 
