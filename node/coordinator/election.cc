@@ -484,6 +484,11 @@ void Election::on_objection(Step& step, NodeIndex from, Partition partition, Sta
   if (!state.is_asking || objection.round != state.round || !primary.has_value() ||
       *primary == self() || !peer_states_.is_near(*primary))
     return;
+  // A successor's candidacy can overtake the resignation that named it. The former primary answers
+  // for itself, and the objector is asked again.
+  if (state.is_named && *primary != from && peer_states_.is_up(*primary) &&
+      (state.unanswered.contains(*primary) || state.able.contains(*primary)))
+    return;
   follow(partition, state, *primary, objection.term);
   // This node may have been a primary until now, and its clients have seen its writes.
   if (peer_states_.is_up(*primary)) say(step, {*primary}, partition, election::Consent{});
