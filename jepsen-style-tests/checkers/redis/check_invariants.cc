@@ -38,16 +38,15 @@ bool rolls_back(const history::History& history) {
          std::none_of(history.operations.begin(), history.operations.end(), writes_at_one);
 }
 
-// Until an upgrade is complete, replicas catch up key by key, and readers at ONE may see that.
-std::vector<const Operation*> without_reads_during_upgrade(const history::History& history,
-                                                           const KeyOperations& key) {
-  std::vector<const Operation*> operations = key.operations;
-  for (const history::Fault& fault : history.faults)
-    if (fault.name == history::kUpgradeFault)
-      std::erase_if(operations, [&fault](const Operation* op) {
-        return !is_write(*op) && op->level == Level::kOne && op->start_us <= fault.end_us;
-      });
-  return operations;
+// Until an upgrade is complete, replicas catch up key by key. Readers at ONE may see that, and so may a region's primary, which does not
+// wait for other regions at ONE or LOCAL.
+bool may_see_partial_upgrade(const history::History& history, const Operation& op) {
+  const bool is_exposed = history.setup.regions.empty()
+                              ? !is_write(op) && op.level == Level::kOne
+                              : op.level == Level::kOne || op.level == Level::kLocal;
+  return is_exposed && std::ranges::any_of(history.faults, [&op](const history::Fault& fault) {
+           return fault.name == history::kUpgradeFault && op.start_us <= fault.end_us;
+         });
 }
 
 // In a regional database only LOCAL says which region executes a command.
@@ -68,12 +67,17 @@ void check_claims_by_region(const history::Setup& setup, const KeyOperations& ke
 void check_invariants(const history::History& history, const std::vector<KeyOperations>& keys,
                       Verdict& verdict) {
   const bool never_merges = rolls_back(history);
+  const auto may_see_parts = [&history](const Operation& op) {
+    return may_see_partial_upgrade(history, op);
+  };
   for (const KeyOperations& key : keys) {
     if (key.policy != "bank" && key.policy != "claims") continue;
     const bool keeps_writes = !may_have_lost_writes(history, key);
     if (key.policy == "bank")
-      check_bank(without_reads_during_upgrade(history, key),
-                 {.keeps_writes = keeps_writes, .is_serial = keeps_writes && never_merges},
+      check_bank(key.operations,
+                 {.keeps_writes = keeps_writes,
+                  .is_serial = keeps_writes && never_merges,
+                  .may_see_parts = may_see_parts},
                  verdict);
     else if (keeps_writes)
       check_claims_by_region(history.setup, key, verdict);

@@ -93,8 +93,8 @@ std::optional<BankView> bank_view_of(const Operation& op) {
 
 class BankChecker {
  public:
-  BankChecker(const BankPromises& promises, Verdict& verdict)
-      : promises_(promises), verdict_(verdict) {}
+  BankChecker(BankPromises promises, Verdict& verdict)
+      : promises_(std::move(promises)), verdict_(verdict) {}
 
   void add(const Operation& op) {
     const std::optional<std::int64_t> id = add_transfer(op);
@@ -112,6 +112,7 @@ class BankChecker {
       transfers_.at(*id).saw = view->sorted_journal;
       if (!view->has(*id)) verdict_.add(Demand::kWhole, "a transfer misses its own write", {&op});
     }
+    if (promises_.may_see_parts && promises_.may_see_parts(op)) return;
     (view->shows_journal ? views_ : views_of_accounts_).push_back(*std::move(view));
   }
 

@@ -4,6 +4,7 @@
 // "[-5 5 1 [-5 5 nil] [] [17]]". Besides these, only `outcome`, `level` and `final` matter. The order of the operations does not.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "jepsen-style-tests/checkers/verdict.h"
@@ -19,6 +20,8 @@ struct BankPromises {
   // twice, accounts that scripts read and set must be exact, and of any two journals that were seen above ONE or in a final audit, one
   // must begin with the other.
   bool is_serial = false;
+  // Whether the state that an operation saw is exempt from the checks. Its own transfer still counts.
+  std::function<bool(const history::Operation&)> may_see_parts{};
 };
 
 // `operations` are all transfers and reads of one bank. At every level, an answer must show exactly the effects of the transfers in its

@@ -184,6 +184,18 @@ TEST_F(Bank, AnUpgradeExcusesReadersAtOneUntilItEnds) {
   EXPECT_TRUE(is_only(judge(), Demand::kWhole));
 }
 
+TEST_F(Bank, AnUpgradeExcusesWhatAWriterSeesOnlyWithRegions) {
+  history_.faults.push_back({.end_us = 200, .name = history::kUpgradeFault});
+  transfer(1, kPay);
+  Operation& writer = transfer(2, kPay, "[-10 5] [] [] [1 2]");
+  writer.level = Level::kOne;
+  EXPECT_TRUE(is_only(judge(), Demand::kWhole));
+  add_regions();
+  EXPECT_TRUE(is_good(judge()));
+  writer.start_us = 300;
+  EXPECT_TRUE(is_only(judge(), Demand::kWhole));
+}
+
 class Claims : public InvariantStory {
  protected:
   Claims() : InvariantStory("claims") {}
