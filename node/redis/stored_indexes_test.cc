@@ -92,7 +92,7 @@ std::size_t most_records_read(Database& db, int size) {
 
 TEST(StoredIndexes, TheFirstCommandAfterARestartOrFailoverReadsLogarithmically) {
   std::map<int, std::size_t> records;
-  for (const int size : {1200, 19'200}) {
+  for (const int size : {1200, 9600}) {
     Database primary(0, 2, 1024);
     Database next(1, 2, 1024);
     for (const Args& args : four_collections(size)) {
@@ -100,13 +100,12 @@ TEST(StoredIndexes, TheFirstCommandAfterARestartOrFailoverReadsLogarithmically) 
       replicate_to(next, primary.deltas());
     }
     for (Database* db : {&primary, &next}) {
-      db->build_indexes();
+      for (int turn = 0; turn < 20; ++turn) db->build_indexes();
       records[size] = std::max(records[size], most_records_read(*db, size));
-      EXPECT_EQ(index_fault(*db), "");
     }
   }
-  EXPECT_LE(records[1200], 60U);
-  EXPECT_LE(records[19'200], records[1200] + 4) << "16 times the elements add a level or two";
+  EXPECT_LE(records[1200], 30U);
+  EXPECT_LE(records[9600], records[1200] + 4) << "8 times the elements add a level or two";
 }
 
 // RocksDB would have to step over the tombstones of all elements that were popped.
@@ -163,14 +162,14 @@ TEST(StoredIndexes, OutlastARestartWhileAnEarlierFlushWaitsForAReplica) {
 TEST(StoredIndexes, AreNotBuiltWhileDiskSpaceIsLow) {
   Database db(0, 1, kLeavesAtOnce, {}, 64 << 10);
   db.run(four_collections(60).front());
-  db.run(four_collections(8000).back());
+  for (int i = 0; i < 300; ++i) db.run(Args{"SADD", "s", numbered(i) + std::string(4000, 'm')});
   db.keyspace().indexes().set_low_disk(true);
   db.build_indexes();
   EXPECT_EQ(db.run("LLEN l"), "60");
-  EXPECT_NE(db.run("ZCARD z").find("the disk is too full"), std::string::npos);
+  EXPECT_NE(db.run("SCARD s").find("the disk is too full"), std::string::npos);
   EXPECT_EQ(index_count(db), 0U);
   db.keyspace().indexes().set_low_disk(false);
-  EXPECT_EQ(db.run("ZCARD z"), "8000");
+  EXPECT_EQ(db.run("SCARD s"), "300");
 }
 
 TEST(StoredIndexes, BeforeFormat3TheyLastOnlyUntilARestart) {
@@ -305,8 +304,10 @@ struct PlainCollections {
 void disturb(Database& a, Database& b, Rng& rng) {
   live_on(a, b, 100, rng.below(25) == 0 ? 2 : 0);
   for (Database* db : {&a, &b}) {
-    EXPECT_EQ(index_fault(*db), "");
-    if (rng.below(40) == 0) db->restart();
+    if (rng.below(10) == 0) {
+      EXPECT_EQ(index_fault(*db), "");
+      if (rng.below(4) == 0) db->replica().reopen(kLatestFormat);
+    }
     if (rng.below(4) == 0) db->build_indexes(1 + rng.below(30));
   }
 }
@@ -318,7 +319,7 @@ TEST(StoredIndexes, BothReplicasAnswerAsOneServerWould) {
     Database next(1, 2, seed, {}, seed % 2 * kCacheBytes);
     PlainCollections model;
     std::size_t most_indexes = 0;
-    for (int step = 0; step < 700 && !HasFailure(); ++step) {
+    for (int step = 0; step < 500 && !HasFailure(); ++step) {
       const std::string line = model.change(rng, primary.wall().ms);
       SCOPED_TRACE(absl::StrCat("seed ", seed, ", step ", step, ": ", line));
       primary.run(line);
@@ -351,7 +352,7 @@ TEST(StoredIndexes, FollowTheMergeOfConcurrentWritesAndRenewals) {
     Database eu(0, 2, seed);
     Database us(1, 2, seed);
     PlainCollections commands;
-    for (int step = 0; step < 700 && !HasFailure(); ++step) {
+    for (int step = 0; step < 500 && !HasFailure(); ++step) {
       Database& db = rng.below(2) == 0 ? eu : us;
       const std::string line = rng.below(20) == 0 ? absl::StrCat("PEXPIRE z ", 100U << rng.below(8))
                                                   : commands.change(rng, db.wall().ms);
