@@ -6,6 +6,7 @@
 #include "node/base/check.h"
 #include "node/base/hash.h"
 #include "node/base/simulation.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
 
@@ -377,8 +378,13 @@ void Oracle::check_time(const OfKey& key, const Version& version) {
   const std::int64_t wall_ms = is_known ? cluster_->wall(issuer->second).ms : greatest_wall_ms();
   const std::int64_t floor_ms =
       std::min(greatest_marker_[key.partition].wall_ms(), greatest_wall_ms());
-  const std::int64_t limit_ms = std::max({wall_ms + max_skew_ms_, key.greatest.first.wall_ms(),
-                                          floor_ms, greatest_carried_.wall_ms()});
+  std::int64_t limit_ms = std::max({wall_ms + max_skew_ms_, key.greatest.first.wall_ms(), floor_ms,
+                                    greatest_carried_.wall_ms()});
+  // A part of a Redis key is also written after the SET or the TTL that began the key's life.
+  if (is_redis_key(*key.name))
+    for (const char field : {layout::kStringField, layout::kTtlField})
+      if (const auto seen = keys_.find(layout::beside(*key.name, field)); seen != keys_.end())
+        limit_ms = std::max(limit_ms, seen->second.greatest.first.wall_ms());
   if (version.hlc.wall_ms() > limit_ms)
     violate(Check::kTimeBounded,
             absl::StrCat(is_known ? name_of_node(issuer->second) : "a new actor", " wrote ",
