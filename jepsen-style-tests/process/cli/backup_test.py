@@ -387,6 +387,17 @@ class AfterAFlush(Case):
         self.ends(-signal.SIGINT, "lifting.*\n.*interrupted", "restore", file, under=self.fault("write", f"signal=TERM:when={writes}"))
         self.assertEqual(self.live.config_get("maxmemory"), {"maxmemory": "20000"})
 
+    def test_a_limit_is_not_divided_among_more_partitions(self) -> None:
+        self.nodes.kv("bucket", "create", "redis0", "--policy", "redis", "--sharded")
+        self.live.config_set("maxmemory", 200_000, "maxmemory-policy", "allkeys-lru")
+        self.live.rpush("list", *range(500))
+        file = self.backup()
+        for partitions, limit in (4, "200000"), (64, "0"):
+            with Nodes(1, f"partitions = {partitions}") as target:
+                self.assertEqual("is not restored" in target.kv("restore", file).stderr, limit == "0")
+                client = target.redis("n1")
+                self.assertEqual([client.config_get("maxmemory"), client.llen("list")], [{"maxmemory": limit}, 500])
+
     def test_a_restore_that_evicts_is_no_success(self) -> None:
         self.add_keys(2000)
         self.live.config_set("maxmemory", "1mb", "maxmemory-policy", "allkeys-lru")

@@ -96,7 +96,8 @@ class MakeBackup : public ClientCommand {
     const auto records = export_records(settings, options, client, to_file);
     if (!records.ok()) return records.failure();
     if (!lines.good()) return file_failure(writer.status());
-    if (const absl::Status status = writer.seal({cluster->cluster, began, *records, counts});
+    if (const absl::Status status =
+            writer.seal({cluster->cluster, began, *records, counts, cluster->partitions});
         !status.ok())
       return file_failure(status);
     const absl::StatusOr<std::string> path = pending.publish();

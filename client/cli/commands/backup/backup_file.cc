@@ -55,6 +55,8 @@ std::optional<BackupSummary> read_summary(std::istream& in, absl::string_view ta
                         json["records"].get<std::uint64_t>()};
   if (const auto& size = json["counts_bytes"]; size.is_number_unsigned())
     summary.buckets = read_counts(in, size.get<std::uint64_t>(), tail.size() + 2 + kUnsummedBytes);
+  if (const auto& partitions = json["partitions"]; partitions.is_number_unsigned())
+    summary.partitions = partitions.get<std::uint64_t>();
   return summary;
 }
 
@@ -128,6 +130,7 @@ absl::Status BackupWriter::seal(const BackupSummary& summary) {
       summary.buckets.has_value() ? nlohmann::json(*summary.buckets).dump() : "";
   const nlohmann::json json = {{"cluster", summary.cluster},
                                {"counts_bytes", counts.size()},
+                               {"partitions", summary.partitions},
                                {"began_s", absl::ToUnixSeconds(summary.began)},
                                {"records", summary.records}};
   emit(absl::StrCat(kSealStart, counts, "\n", json.dump(), "\n"));

@@ -34,6 +34,7 @@ struct BackupSummary {
   absl::Time began{};  // by the clock of the machine that made it
   std::uint64_t records = 0;
   std::optional<BucketCounts> buckets{};  // The seals of earlier versions lack them.
+  std::uint64_t partitions = 0;           // Of the cluster, or 0 in the seals of earlier versions.
 };
 
 class BackupWriter : public std::streambuf {

@@ -21,15 +21,19 @@ std::string command_to_limit(const client::Bucket& bucket) {
 
 }  // namespace
 
-void LiftedLimits::plan(client::Bucket& saved, const client::Bucket& target) {
+void LiftedLimits::plan(client::Bucket& saved, const client::Bucket& target,
+                        bool has_same_partitions) {
   if (saved.max_bytes == 0 || target.policy != "redis") return;
   // Each partition gets an equal share of the limit, and the keys may not be divided that evenly.
-  const bool is_divided_anew = (target.spread && !saved.spread) || (target.slots && !saved.slots);
+  const bool is_divided_anew =
+      (target.spread || target.slots) &&
+      (!has_same_partitions || target.spread != saved.spread || target.slots != saved.slots);
   if (target.max_bytes == 0) {
     if (!is_divided_anew || !evicts_keys(saved)) return;
     console_.err << remark_line(
         absl::StrCat("the size limit of ", saved.name,
-                     " is not restored, because it could evict keys in the new layout. To set it: ",
+                     " is not restored, because it could evict keys if they are divided among the "
+                     "partitions differently here. To set it: ",
                      command_to_limit(saved)),
         options_.output);
   } else if (target.max_bytes >= saved.max_bytes &&

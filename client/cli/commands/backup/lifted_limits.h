@@ -19,10 +19,11 @@ class LiftedLimits {
   LiftedLimits(const Options& options, client::Client& client, Console& console)
       : options_(options), client_(client), console_(console) {}
 
-  // Decides about one bucket of the backup, which is restored into the existing bucket `target`. The
+  // Decides about one bucket of the backup, which is restored into the bucket `target`. The
   // target's limit will be lifted only if the saved data is known to fit. If the target must not
-  // get the backup's limit, this removes it from `saved`.
-  void plan(client::Bucket& saved, const client::Bucket& target);
+  // get the backup's limit, this removes it from `saved`. `has_same_partitions` is true if
+  // both clusters are known to have the same number of partitions.
+  void plan(client::Bucket& saved, const client::Bucket& target, bool has_same_partitions);
   // A limit that cannot be lifted only causes a warning, because the data may still fit.
   void lift();
   // Call this however the restore has ended. It reports its failures.

@@ -260,9 +260,14 @@ class RestoreCommand : public ClientCommand {
                                                 client::Client& client) {
     const auto buckets = client.buckets(options.timeout, options.level);
     if (!buckets.ok()) return buckets.failure();
+    const auto cluster = client.cluster(options.timeout);
+    const bool has_same_partitions =
+        cluster.ok() && cluster->partitions == file_->summary().partitions;
     for (client::Bucket& saved : settings_.buckets) {
       const auto target = std::ranges::find(*buckets, saved.name, &client::Bucket::name);
-      if (target != buckets->end()) limits.plan(saved, *target);
+      client::Bucket created = saved;  // The importer creates a missing bucket without its limit.
+      created.max_bytes = 0;
+      limits.plan(saved, target != buckets->end() ? *target : created, has_same_partitions);
     }
     if (!only_.empty() || std::ranges::none_of(*buckets, holds_libraries)) return std::nullopt;
     const client::ScanOptions all{
