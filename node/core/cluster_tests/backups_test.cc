@@ -14,8 +14,9 @@ namespace {
 
 class Backups : public ::testing::Test {
  protected:
-  static ClusterOptions options() {
+  static ClusterOptions options(std::uint32_t format = 1) {
     ClusterOptions options;
+    options.voted_format = format;
     options.shards = {1, 1, 1, 1};
     options.partitions = 1;
     options.core.recovers_votes = true;
@@ -23,7 +24,7 @@ class Backups : public ::testing::Test {
     options.core.orders.leaves_at_once = 16;
     return options;
   }
-  Backups() {
+  explicit Backups(std::uint32_t format = 1) : cluster_(options(format)) {
     cluster_.run_for(3000);
     const std::vector<NodeIndex>& replicas = cluster_.ring().replicas(Partition{0});
     a_ = replicas[0].value;
@@ -67,7 +68,7 @@ class Backups : public ::testing::Test {
     return result;
   }
 
-  Cluster cluster_{options()};
+  Cluster cluster_;
   std::size_t a_ = 0, b_ = 0, c_ = 0;  // the replicas
   std::size_t outsider_ = 0;
 };
@@ -96,7 +97,13 @@ TEST_F(Backups, AHolderThatLagsFirstGetsWhatWasAcknowledged) {
   EXPECT_EQ(read(c_, take(c_, c_)), "acknowledged");
 }
 
-TEST_F(Backups, ScansAndSnapshotsDoNotReadFlushedKeys) {
+// Format 1 has no flushes, and deletes key by key.
+class BackupsAfterAFlush : public Backups {
+ protected:
+  BackupsAfterAFlush() : Backups(kLatestFormat) {}
+};
+
+TEST_F(BackupsAfterAFlush, ScansAndSnapshotsDoNotReadFlushedKeys) {
   constexpr std::size_t kMembers = 5'000;
   std::vector<std::string> add = {"SADD", "flushed"};
   for (std::size_t i = 0; i < kMembers; ++i) add.push_back(absl::StrCat(i));
