@@ -643,6 +643,8 @@ def cluster_changes(lab: Lab, kind: str) -> None:
 
 
 def main():
+    # A background job starts with SIGINT ignored. kv would inherit that, and could not end by the signal.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     available = [kind for kind in options.source or PACKAGES if install(kind)]
     failed = False
     for name in options.test or TESTS:
