@@ -124,7 +124,7 @@ class MaintenanceTasks : public testing::Test {
     cluster_.run_for(90'000);
     for (std::size_t node = 0; node < cluster_.size(); ++node)
       EXPECT_THAT(cluster_.maintenance_backlog(node),
-                  testing::AllOf(testing::SizeIs(9), testing::Each(testing::Pair(testing::_, 0))));
+                  testing::AllOf(testing::SizeIs(11), testing::Each(testing::Pair(testing::_, 0))));
   }
   void run(const std::vector<std::string>& args) {
     ASSERT_FALSE(cluster_.command_now(0, args).is_error());
