@@ -797,7 +797,7 @@ TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
 
   forget_indexes();
   EXPECT_EQ(start({"SCARD", "large"}), "");
-  now_.mono = after_ms(now_.mono, 20'000);
+  now_.mono = after_ms(now_.mono, 101);  // A longer pause would cost the node its role as primary.
   const std::vector<std::string> answers = turns(1);
   ASSERT_EQ(answers.size(), 1U);
   EXPECT_TRUE(answers[0].starts_with("TRYAGAIN the key is large, and n2 has not read it in time"));
