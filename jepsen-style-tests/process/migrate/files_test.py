@@ -185,6 +185,20 @@ class SizeLimits(FileTest):
     def test_rejections_of_records(self) -> None:
         self.check_limit("noeviction", "--bucket redis0 import records --retry-for 1s", "has rejected")
 
+    def test_the_limit_of_a_backup_is_not_set_where_it_could_evict(self) -> None:
+        saved, cluster = Cluster(self.lab), Cluster(self.lab)
+        for db, limit in enumerate(("1mb", "1mb", "1gb", "1mb")):
+            saved("CONFIG SET maxmemory-policy allkeys-lru maxmemory", limit, db=db)
+            saved("RPUSH list", *["x" * 1000] * 50, db=db)
+        self.kv(saved, "export --all", stdout="records")
+        for db in 1, 2:
+            self.kv(cluster, f"bucket create redis{db} --policy redis --slots")
+        cluster("SET other", "x" * 1_020_000, db=3)
+        messages = self.kv(cluster, "import records")
+        self.assertEqual(re.findall("limit of (.*) is not restored", messages), ["redis1", "redis3"])
+        self.assertEqual([int(cluster("CONFIG GET maxmemory", db=db)[1]) for db in range(4)], [1 << 20, 0, 1 << 30, 0])
+        self.assertEqual([cluster("LLEN list", db=db) for db in range(4)], [50] * 4)
+
 
 class LargeData(FileTest):
     def test_keys_larger_than_the_buffers(self) -> None:

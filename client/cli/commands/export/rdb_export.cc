@@ -72,7 +72,7 @@ class RdbExport {
       const std::optional<std::uint64_t> number = migrate::database_of_bucket(bucket.name);
       if (number.has_value() && (bucket.policy == "redis" || bucket.policy == "strict")) {
         if (settings_.databases.target_of(*number).has_value()) databases.insert(*number);
-      } else if (bucket.name != kScaleBucket) {
+      } else if (bucket.name != kScaleBucket && bucket.name != "redis-functions") {
         others.push_back(bucket.name);
       }
     }

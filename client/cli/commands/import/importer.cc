@@ -89,6 +89,9 @@ ExitCode Importer::run() {
     log_.interrupted(*ended_early_at_);
   } else {
     check_end();
+    if (settings_.buckets.empty())  // A restore has already chosen the limits that are safe.
+      for (const std::string& warning : targets_.withhold_evicting_limits(size_guard_))
+        log_.remarked(warning);
     for (const client::Failure& failure : targets_.set_limits()) log_.failed(failure);
   }
   if (targets_.has_limits() && settings_.buckets.empty())

@@ -79,14 +79,54 @@ std::vector<client::Failure> Targets::make(const std::vector<client::Bucket>& wa
   for (const client::Bucket& bucket : wanted) {
     // A database that has a limit of its own keeps that.
     const auto there = buckets_.find(bucket.name);
-    if (has_limit(bucket) && (there == buckets_.end() || !has_own_limit(there->second, bucket)))
+    if (has_limit(bucket) && (there == buckets_.end() || !has_own_limit(there->second, bucket))) {
       limited_.push_back(bucket);
+      if (there != buckets_.end() && !bucket.eviction.empty() && may_have_keys(bucket.name))
+        had_keys_.insert(bucket.name);
+    }
     if (there != buckets_.end()) continue;
     const client::Result<client::Bucket> made = client_.create_bucket(bucket, options_.timeout);
     if (!made.ok()) return {named(bucket.name, made.failure())};
     buckets_[bucket.name] = bucket;
   }
   return {};
+}
+
+bool Targets::may_have_keys(const std::string& bucket) {
+  bool has_keys = false;
+  const client::ScanOptions first{
+      .bucket = bucket, .level = options_.level, .timeout = options_.timeout, .limit = 1};
+  const auto scanned = client_.scan(first, [&has_keys](client::ScanEntry&&) {
+    has_keys = true;
+    return false;
+  });
+  return has_keys || !scanned.ok();
+}
+
+bool Targets::could_evict(const client::Bucket& saved, const migrate::SizeGuard& imported) {
+  if (saved.max_bytes == 0 || saved.eviction.empty() ||
+      imported.sufficient_limit(saved.name, 1) == 0)
+    return false;
+  if (had_keys_.contains(saved.name)) return true;
+  const client::Bucket& target = buckets_.at(saved.name);
+  if (!target.spread && !target.slots) return false;
+  const auto cluster = client_.cluster(options_.timeout);
+  return !cluster.ok() ||
+         imported.sufficient_limit(saved.name, cluster->partitions) > saved.max_bytes;
+}
+
+std::vector<std::string> Targets::withhold_evicting_limits(const migrate::SizeGuard& imported) {
+  std::vector<std::string> warnings;
+  for (client::Bucket& saved : std::exchange(limited_, {})) {
+    if (could_evict(saved, imported))
+      warnings.push_back(absl::StrCat(
+          "the size limit of ", saved.name,
+          " is not restored, because it could evict the imported keys. To set it: kv bucket limit ",
+          saved.name, " --max-size ", saved.max_bytes, " --eviction ", saved.eviction));
+    else
+      limited_.push_back(std::move(saved));
+  }
+  return warnings;
 }
 
 std::vector<client::Failure> Targets::set_limits() {

@@ -4,9 +4,11 @@
 #include <chrono>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "client/cli/commands/migrate/size_guard.h"
 #include "client/cli/commands/options.h"
 #include "client/cli/records/record.h"
 #include "kv/client.h"
@@ -27,6 +29,9 @@ class Targets {
   // Gives them the size limits of the backup. That comes after the records, or some of those could
   // be evicted or rejected.
   std::vector<client::Failure> set_limits();
+  // Leaves out of set_limits() each limit that could evict imported keys, because the database had
+  // other keys or one of its partitions may exceed its share. Returns a warning for each.
+  std::vector<std::string> withhold_evicting_limits(const migrate::SizeGuard& imported);
   bool has_limits() const { return !limited_.empty(); }  // that are yet to be set
 
   // "": of the bucket that the command names. kNotFound: there is no such bucket.
@@ -39,6 +44,8 @@ class Targets {
   // Asks once which buckets there are, again and again for at most `patience`. Returns why that cannot be known.
   std::optional<client::Failure> load();
   std::optional<client::Failure> obstacle(const client::Bucket& wanted);
+  bool may_have_keys(const std::string& bucket);
+  bool could_evict(const client::Bucket& saved, const migrate::SizeGuard& imported);
 
   const Options& options_;
   const std::chrono::milliseconds patience_;
@@ -46,6 +53,7 @@ class Targets {
   bool loaded_ = false;
   std::map<std::string, client::Bucket> buckets_;
   std::vector<client::Bucket> limited_;
+  std::set<std::string> had_keys_;  // those of them that were not empty before the import
 };
 
 }  // namespace kv::cli

@@ -86,14 +86,14 @@ void DatabaseUsage::add_evictions(const std::string& id, const Counter& counter)
   }
 }
 
-std::uint64_t DatabaseUsage::sufficient_limit() const {
+std::uint64_t DatabaseUsage::sufficient_limit(std::uint64_t shares) const {
   const std::uint64_t bytes = with_margin(std::max(used_at_start_ + counted_, most_used_));
-  if (shares_ == 1) return bytes;
+  if (shares == 1) return bytes;
   // The fullest partition decides. Keys are placed at random, in groups no larger than the largest
   // slot, so this allows for four standard deviations and two more such groups.
-  const double mean = static_cast<double>(bytes) / static_cast<double>(shares_);
+  const double mean = static_cast<double>(bytes) / static_cast<double>(shares);
   const auto group = static_cast<double>(largest_slot_);
-  return shares_ * static_cast<std::uint64_t>(mean + 4 * std::sqrt(mean * group) + 2 * group);
+  return shares * static_cast<std::uint64_t>(mean + 4 * std::sqrt(mean * group) + 2 * group);
 }
 
 Fatal DatabaseUsage::error(ExitCode code, const std::string& bucket,

@@ -28,6 +28,9 @@ class DatabaseUsage {
   // Whether the database has an eviction policy, and may have come near its limit.
   bool may_evict() const { return evicts_ && sufficient_limit() > max_bytes_; }
 
+  // Returns a limit that holds the data if it is divided among so many partitions.
+  std::uint64_t sufficient_limit(std::uint64_t shares) const;
+
   // The results of SizeGuard::check_fit and SizeGuard::verify for this database.
   std::optional<Fatal> check_fit(const std::string& bucket) const;
   std::optional<Fatal> verify(const std::string& bucket) const;
@@ -45,7 +48,7 @@ class DatabaseUsage {
 
   void add_evictions(const std::string& id, const Counter& counter);
   void note_gap() { has_gap_ |= may_evict(); }
-  std::uint64_t sufficient_limit() const;
+  std::uint64_t sufficient_limit() const { return sufficient_limit(shares_); }
   Fatal error(ExitCode code, const std::string& bucket, const std::string& what) const;
 
   std::int64_t began_ms_ = 0;    // the time of the first observation

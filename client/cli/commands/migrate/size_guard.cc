@@ -173,6 +173,13 @@ std::optional<Fatal> SizeGuard::verify() {
   return errors;
 }
 
+std::uint64_t SizeGuard::sufficient_limit(const std::string& bucket,
+                                          std::uint64_t partitions) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = databases_.find(bucket);
+  return found == databases_.end() ? 0 : found->second.sufficient_limit(partitions);
+}
+
 std::string SizeGuard::state() const {
   const std::lock_guard lock(mutex_);
   std::string text;

@@ -55,6 +55,10 @@ class SizeGuard {
   // keys can no longer tell.
   std::optional<Fatal> verify();
 
+  // Returns a limit that holds the counted data if it is divided among so many partitions, or 0 if
+  // the database is not watched.
+  std::uint64_t sufficient_limit(const std::string& bucket, std::uint64_t partitions) const;
+
   // A migration keeps the guard's state in its checkpoint, so that a resumed run notices evictions
   // that the earlier run has caused. Call resume() before watch().
   std::string state() const;
