@@ -153,16 +153,17 @@ TEST_F(RedisCluster, NoNumberIsGivenTwiceByANodeThatHasComeBack) {
 
 TEST_F(RedisCluster, AtQuorumEveryNodeKnowsWhatWasAnsweredAtQuorum) {
   cluster_.set_faults({300, 0, true, 50, 20'000});
+  int answered = 0;
   for (int i = 0; i < 200; ++i) {
     const std::string value = absl::StrCat("v", i);
     const auto node = static_cast<std::size_t>(i) % 3;
     if (say(cluster_.command_now(node, {"SET", "k", value}, Level::kQuorum)) != "OK") continue;
-    const std::string read =
-        say(cluster_.command_now((node + 1) % 3, {"GET", "k"}, Level::kQuorum));
-    if (!read.starts_with("NOREPLICAS") && !read.starts_with("TRYAGAIN")) {
-      EXPECT_EQ(read, "\"" + value + "\"");
-    }
+    const RedisReply read = cluster_.command_now((node + 1) % 3, {"GET", "k"}, Level::kQuorum);
+    if (read.is_error()) continue;  // A message to or from the primary was lost.
+    EXPECT_EQ(read.text, value);
+    ++answered;
   }
+  EXPECT_GE(answered, 10);
 }
 
 TEST_F(RedisCluster, AtQuorumTheSmallerSideOfAPartitionRefuses) {
