@@ -234,6 +234,10 @@ class ChangingOwners(Case):
             nodes.processes["n4"] = subprocess.Popen([*command, "--join", nodes.address("n1", "peer")], stdout=log, stderr=log)
         eventually(lambda: nodes.kv("cluster", "status", at="n4", check=False).returncode == 0, "n4 to listen")
         self.change_members("--add", f"n4={nodes.address('n4')}", "--remove", "n3")
+        # The removed node cannot forward, so it must redirect from its first moment outside the cluster.
+        removed = self.wire("n3")
+        eventually(lambda: removed("PING").startswith("LOADING"), "n3 to be removed")
+        self.assertEqual({removed("GET", key).partition(" ")[0] for key in KEYS}, {"MOVED"})
 
         owners = self.agreed_owners("n1", "n2", "n4")
         for asked, owner in [("n1", "n4"), ("n4", "n1"), ("n3", "n4")]:

@@ -58,7 +58,7 @@ std::vector<Primaries::Node> Primaries::masters() const {
   std::vector<Node> all = near();
   if (all.empty()) return {self()};
   // A node that was removed from the cluster has no links, and must still send its clients there.
-  if (std::ranges::none_of(all, &Node::is_reachable))
+  if (std::ranges::none_of(all, &Node::is_self))
     for (Node& each : all) each.is_reachable = true;
   return all;
 }

@@ -5,11 +5,26 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/cluster/slot_map.h"
 #include "node/api/resp/cluster/slot_owners.h"
+#include "node/runtime/shard/clock.h"
 #include "proto/shared/hash_slot.h"
 
 namespace kv {
 namespace {
+
+// Like SlotOwners::redirection(), but does not wait for the periodic update after a change of the
+// topology. Until then, a removed node would reject commands, and the others would redirect to it.
+std::optional<std::string> current_redirection(RedisAccess& access, std::uint16_t slot) {
+  SlotOwners& owners = access.slot_owners;
+  const bool is_member = access.is_member == nullptr || access.is_member();
+  if (is_member && !owners.redirection(slot).has_value()) return std::nullopt;
+  if (owners.map()->topology_version() != access.nodes.ring.version()) {
+    const Ring ring(access.nodes.ring);  // one version
+    owners.update(SlotMap(ring, access.primaries.masters()), monotonic_now());
+  }
+  return owners.redirection(slot);
+}
 
 // Finds the slot that several keys have in common.
 class CommonSlot {
@@ -27,9 +42,8 @@ class CommonSlot {
   // Returns MOVED if another node owns the slot, and otherwise a null reply.
   RedisReply redirection(RedisClient& client, const storage::Bucket& database) const {
     if (!slot_.has_value() || client.mode() != RedisMode::kCluster) return {};
-    const SlotOwners& owners = client.access().slot_owners;
-    const std::optional<std::string> address = owners.redirection(*slot_);
-    if (!address.has_value() || !owners.divides(database)) return {};
+    const std::optional<std::string> address = current_redirection(client.access(), *slot_);
+    if (!address.has_value() || !client.access().slot_owners.divides(database)) return {};
     return RedisReply::error(absl::StrCat("MOVED ", *slot_, " ", *address));
   }
 

@@ -9,7 +9,8 @@
 
 namespace kv {
 
-SlotMap::SlotMap(const Ring& ring, std::vector<Node> nodes) : nodes_(std::move(nodes)) {
+SlotMap::SlotMap(const Ring& ring, std::vector<Node> nodes)
+    : topology_version_(ring.version()), nodes_(std::move(nodes)) {
   std::vector<std::size_t> reachable;
   std::map<NodeIndex, std::size_t> by_index;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {

@@ -30,6 +30,7 @@ class SlotMap {
   // At least one must be reachable. `ring` must not change during the call.
   SlotMap(const Ring& ring, std::vector<Node> nodes);
 
+  std::uint64_t topology_version() const { return topology_version_; }
   const std::vector<Node>& nodes() const { return nodes_; }
   std::uint32_t partitions() const { return static_cast<std::uint32_t>(owners_.size()); }
   const Node& owner(std::uint32_t partition) const { return nodes_[owners_.at(partition).node]; }
@@ -46,6 +47,7 @@ class SlotMap {
     bool is_replica = false;
   };
 
+  std::uint64_t topology_version_;
   std::vector<Node> nodes_;
   std::vector<Owner> owners_;
 };

@@ -14,6 +14,9 @@ namespace kv {
 
 void SlotOwners::update(SlotMap latest, Instant now) {
   const MutexLock lock(mutex_);
+  if (map_ != nullptr && latest.topology_version() < map_->topology_version()) return;
+  // A node outside the cluster cannot forward, so it redirects at once.
+  const bool can_forward = std::ranges::any_of(latest.nodes(), &SlotMap::Node::is_self);
   partitions_ = latest.partitions();
   owned_since_.resize(latest.partitions());
   bool has_changed = false;
@@ -23,8 +26,9 @@ void SlotOwners::update(SlotMap latest, Instant now) {
       owned_since_[partition] = now;
       has_changed = true;
     }
-    is_redirected_.at(partition) = !owner.is_self && latest.is_at_replica(partition) &&
-                                   after_ms(owned_since_[partition], kSettleMs) <= now;
+    is_redirected_.at(partition) =
+        !owner.is_self && latest.is_at_replica(partition) &&
+        (!can_forward || after_ms(owned_since_[partition], kSettleMs) <= now);
   }
   if (has_changed) ++epoch_;
   map_ = std::make_shared<const SlotMap>(std::move(latest));
