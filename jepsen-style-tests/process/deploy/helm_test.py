@@ -362,7 +362,7 @@ class WithHelm(Scenarios):
         server = f"redis-server --bind {GATEWAY} --port 6380 --protected-mode no --repl-diskless-sync-delay 0 --logfile source.out"
         self.addCleanup(self.enterContext(subprocess.Popen(server.split())).kill)
         until("Redis", lambda: subprocess.run(f"redis-cli -h {GATEWAY} -p 6380 SET cart milk".split(), capture_output=True).stdout == b"OK\n")
-        release.kv(f"migrate redis://{GATEWAY}:6380 --until-idle 1s --to-password-file /run/secrets/redis/password")
+        release.kv(f"migrate redis://{GATEWAY}:6380 --until-idle 1s --plaintext-password --to-password-file /run/secrets/redis/password")
 
         release.kubectl("""patch secret redis -p '{"stringData": {"password": "new"}}'""")
         for pod in pods.values():

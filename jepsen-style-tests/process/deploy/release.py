@@ -80,7 +80,7 @@ class Release:
             found = api("GET", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/{self.name}")
             counts = {found["status"].get(key) for key in ("replicas", "readyReplicas", "updatedReplicas")}
             pods = [pod.is_ready and not pod.is_deleted for pod in self.nodes().values()]
-            return found["status"]["observedGeneration"] == found["metadata"]["generation"] and counts == {count} and pods == [True] * count
+            return found["status"].get("observedGeneration") == found["metadata"]["generation"] and counts == {count} and pods == [True] * count
 
         until(f"{count} ready pods", is_settled)
         assert self.members() == {f"{self.name}-{each}": "member" for each in range(count)}, self.state()
