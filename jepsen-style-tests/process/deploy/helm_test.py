@@ -388,11 +388,12 @@ class WithHelm(Scenarios):
             raise AssertionError("too many redirections")
 
         keys = [f"key:{number}" for number in range(100)]
-        self.assertEqual(len({ask("SET", key, key)[0] for key in keys}), 3)
+        # Nodes forward instead of redirecting until a new owner has settled.
+        until("three owners", lambda: len({ask("SET", key, key)[0] for key in keys}) == 3)
         release.helm("upgrade --wait --set replicas=4")
-        hosts, values = zip(*(ask("GET", key) for key in keys))
-        self.assertEqual(set(hosts), {f"dunlin-{each}.{release.domain}" for each in range(4)})
-        self.assertEqual(list(values), [key.encode() for key in keys])
+        hosts = {f"dunlin-{each}.{release.domain}" for each in range(4)}
+        until("four owners", lambda: {ask("GET", key)[0] for key in keys} == hosts)
+        self.assertEqual([ask("GET", key)[1] for key in keys], [key.encode() for key in keys])
         release.end()
 
 
