@@ -111,6 +111,7 @@ class ShardTest : public testing::Test {
     ClientCommand asked{0,    kP, "redis0", std::move(args), after_ms(monotonic_now(), kLongMs),
                         level};
     asked.connection = connection;
+    asked.may_be_stale = true;  // Reads stay here, since the peer takes part in no election.
     EXPECT_TRUE(shard_->submit(std::move(asked), [promise](ClientCommandReply reply) {
       promise->set_value(std::move(reply.reply));
     }));

@@ -201,12 +201,12 @@ RedisReply AtomicCommand::run_extended_part(const Args& command) {
 }
 
 RedisReply AtomicCommand::run_about_all(const Args& command, std::size_t most_keys) {
+  if (RedisReply error = redis::check_grant_about_all(keys_.grant(), command); error.is_error())
+    return error;
   if (!at_.database.is_single_partition())
     return RedisReply::error(absl::StrCat("CROSSSLOT ", command.front(),
                                           " needs all partitions of this database, and a script "
                                           "runs in one: send it outside the script"));
-  if (RedisReply error = redis::check_grant_about_all(keys_.grant(), command); error.is_error())
-    return error;
   if (auto instead = keys_.intercepted(command); instead.has_value()) return *instead;
   redis::AllKeys all = keys_.all_keys(at_);
   all.most_keys = most_keys;
