@@ -220,7 +220,7 @@ class Scenarios(unittest.TestCase):
         # A pod beyond the number stays outside, also for a Job of another revision.
         release.kubectl("scale statefulset dunlin --replicas=5")
         extra = release.pod(4)
-        until("the node", lambda: extra.container.has_logged("serves clients"))
+        until("the node", lambda: extra.container.has_logged("serves clients") and cluster().lookup(f"dunlin-4.{release.domain}"))
         stale = extra.container.spawn(f"kv --endpoints dunlin:7101 cluster scale dunlin --nodes 5 --only add --domain {release.domain}".split())
         until("the wait", lambda: extra.container.has_logged("is 4 now, not 5"))
         stale.kill()
