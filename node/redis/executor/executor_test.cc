@@ -797,10 +797,12 @@ TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
 
   forget_indexes();
   EXPECT_EQ(start({"SCARD", "large"}), "");
-  now_.mono = after_ms(now_.mono, 101);  // A longer pause would cost the node its role as primary.
+  peer_states_.up[0] = peer_states_.up[2] = false;  // Otherwise the pause leads to an election.
+  now_.mono = after_ms(now_.mono, 20'000);
   const std::vector<std::string> answers = turns(1);
   ASSERT_EQ(answers.size(), 1U);
-  EXPECT_TRUE(answers[0].starts_with("TRYAGAIN the key is large, and n2 has not read it in time"));
+  EXPECT_TRUE(answers[0].starts_with("TRYAGAIN the key is large, and n2 has not read it in time"))
+      << answers[0];
 }
 
 TEST_F(CommandsTest, OnAFullDiskOnlyDeletesAreTaken) {
