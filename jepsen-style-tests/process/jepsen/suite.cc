@@ -73,6 +73,7 @@ const std::vector<Pair> kCi{
     {"one-server", {"brief-pause", "kill"}, 16},
     {"bank", {"failover-kill"}, 16},
     {"bank-any-level", {"isolate", "kill"}, 10},
+    {"bank-sharded", {"failover-kill"}, 16},
     {"unique", {"failover-pause"}, 16},
     {.workload = "bank-regions",
      .nemeses = {"region-cut", "kill"},
