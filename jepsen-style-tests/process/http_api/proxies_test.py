@@ -109,7 +109,7 @@ class Failures(Case):
             def handle(self) -> None:
                 received.append(self.rfile.readline().split()[0].decode())
 
-        failing = self.enterContext(socketserver.TCPServer(("127.0.0.1", int(next(nodes.PORTS))), HangUp))
+        failing = self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), HangUp))
         threading.Thread(target=failing.serve_forever).start()
         self.addCleanup(failing.shutdown)
         for method in "PUT", "DELETE", "POST", "GET":
