@@ -97,10 +97,10 @@ TEST_F(RedisServerTest, ConsumersOfAGroupAreServedInTheOrderInWhichTheyCame) {
 TEST_F(RedisServerTest, SaysWhereTheKeysOfACommandAre) {
   start();
   SocketClient client = connect();
-  EXPECT_EQ(
-      client.ask("COMMAND INFO XADD XREAD XINFO"),
-      "*3|*6|$4|xadd|:-5|*1|+write|:1|:1|:1|*6|$5|xread|:-4|*2|+readonly|+movablekeys|:0|:0|:0|"
-      "*6|$5|xinfo|:-2|*1|+readonly|:2|:2|:1|");
+  EXPECT_EQ(client.ask("COMMAND INFO XADD XREAD XINFO"),
+            "*3|*7|$4|xadd|:-5|*1|+write|:1|:1|:1|*0|"
+            "*7|$5|xread|:-4|*2|+readonly|+movablekeys|:0|:0|:0|*0|"
+            "*7|$5|xinfo|:-2|*1|+readonly|:2|:2|:1|*0|");
   for (const std::string name : {"FLUSHDB", "FLUSHALL", "EVAL", "MOVE"})
     EXPECT_THAT(client.ask("COMMAND INFO " + name), testing::HasSubstr("|+write|")) << name;
 }
@@ -384,7 +384,8 @@ TEST_F(RedisServerTest, CommandsAreDescribed) {
   start();
   SocketClient client = connect();
   EXPECT_EQ(client.ask("COMMAND INFO mset sort none"),
-            "*3|*6|$4|mset|:-3|*1|+write|:1|:-1|:2|*6|$4|sort|:-2|*2|+write|+movablekeys|:1|:1|:1|"
+            "*3|*7|$4|mset|:-3|*1|+write|:1|:-1|:2|*0|"
+            "*7|$4|sort|:-2|*2|+write|+movablekeys|:1|:1|:1|*0|"
             "$-1|");
   EXPECT_EQ(client.ask("COMMAND GETKEYS sort a STORE b|COMMAND GETKEYS none a|COMMAND GETKEYS get|"
                        "COMMAND GETKEYS ping"),

@@ -116,9 +116,9 @@ RedisReply cluster_nodes(const ShownCluster& cluster) {
       const bool is_master = &node == &master;
       absl::StrAppend(&lines, node.id(), " ", node.host, ":", node.port, "@0 ",
                       node.is_self ? "myself," : "", is_master ? "master" : "slave",
-                      node.is_reachable ? " " : ",fail ", is_master ? "-" : master.id(), " 0 0 1 ",
-                      node.is_reachable ? "connected" : "disconnected", is_master ? slots : "",
-                      "\n");
+                      node.is_reachable ? " " : ",fail ", is_master ? "-" : master.id(), " 0 0 ",
+                      cluster.epoch, " ", node.is_reachable ? "connected" : "disconnected",
+                      is_master ? slots : "", "\n");
     }
   }
   return verbatim(std::move(lines));

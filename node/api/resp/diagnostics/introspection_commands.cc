@@ -32,7 +32,8 @@ RedisReply keys_of_command(Args args) {
   return RedisReply::texts(Kind::kArray, std::move(keys));
 }
 
-// Name, arity, flags, first key, last key, step; or null.
+// Returns the name, arity, flags, first key, last key, step and ACL categories, or null for an unknown
+// command. Permissions here have no categories, but clients expect that field from a RESP3 server.
 RedisReply describe_command(std::string_view name) {
   const redis::Command* command = redis::find_command(name);
   if (command == nullptr) return {};
@@ -49,10 +50,11 @@ RedisReply describe_command(std::string_view name) {
     flags.push_back({Kind::kStatus, "pubsub"});
   if (keys.movable != redis::KeyPositions::Movable::kNone)
     flags.push_back({Kind::kStatus, "movablekeys"});
-  return RedisReply::list(Kind::kArray,
-                          {RedisReply::of(absl::AsciiStrToLower(std::string(name))),
-                           number(command->arity), RedisReply::list(Kind::kArray, std::move(flags)),
-                           number(keys.first), number(keys.last), number(keys.step)});
+  return RedisReply::list(
+      Kind::kArray,
+      {RedisReply::of(absl::AsciiStrToLower(std::string(name))), number(command->arity),
+       RedisReply::list(Kind::kArray, std::move(flags)), number(keys.first), number(keys.last),
+       number(keys.step), RedisReply::list(Kind::kSet, {})});
 }
 
 }  // namespace
