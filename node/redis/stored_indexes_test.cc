@@ -33,6 +33,21 @@ std::vector<std::string> index_rows(Database& db) {
       .value();
 }
 
+// Lets the redo log of the index pages grow old, which ends it with a checkpoint.
+void await_checkpoint(Database& db) {
+  db.build_indexes();
+  db.build_indexes();
+  db.set_wall(db.wall().ms + 5000);
+  db.build_indexes();
+}
+
+// Counts the stored pages ('p') or the rows of the redo log ('l').
+std::size_t count_rows(Database& db, char tag) {
+  const std::size_t at = storage::indexes_prefix(Partition{0}).size() + 1 + sizeof(std::uint64_t);
+  return static_cast<std::size_t>(
+      std::ranges::count(index_rows(db), tag, [at](const std::string& key) { return key[at]; }));
+}
+
 // Delivers the writes as replication does, which copies them where it can.
 void replicate_to(Database& db, const std::vector<Delta>& deltas) {
   db.replica().change([&](Transaction& tx) {
@@ -80,8 +95,8 @@ std::size_t most_records_read(Database& db, int size) {
       {"ZADD z 1 " + numbered(size / 2), "0"}};
   std::size_t most = 0;
   for (const auto& [line, answer] : steps) {
+    await_checkpoint(db);
     db.restart();
-    db.set_wall(db.wall().ms + 10);
     db.take_costs();
     EXPECT_EQ(db.run(line), answer) << line;
     const Costs costs = db.take_costs();
@@ -120,6 +135,43 @@ TEST(StoredIndexes, PopsScanNoElementsOfTheList) {
     EXPECT_EQ(db.run("RPOP l"), in_quotes(numbered(99 - i)));
   }
   EXPECT_EQ(db.take_costs().entries, 1U) << "only the list of indexes";
+}
+
+TEST(StoredIndexes, CommitsLogTheirEditsUntilACheckpoint) {
+  Database db(0, 1, kLeavesAtOnce);
+  db.run(four_collections(60).back());
+  await_checkpoint(db);
+  const std::size_t pages = count_rows(db, 'p');
+  const std::size_t limit = db.keyspace().indexes().limits().log_rows();
+  for (std::size_t added = 1; added <= limit; ++added) {
+    db.run(absl::StrCat("ZADD z ", added, " new", added));
+    db.restart();
+    ASSERT_EQ(db.run(absl::StrCat("ZRANK z new", added)), std::to_string(59 + added));
+    ASSERT_EQ(count_rows(db, 'l'), added);
+    ASSERT_EQ(count_rows(db, 'p'), pages);
+    ASSERT_GT(db.keyspace().cache().reserved(), 0U);
+  }
+  db.run("ZREM z new1");
+  EXPECT_EQ(count_rows(db, 'l'), 0U);
+  EXPECT_GT(count_rows(db, 'p'), pages);
+  EXPECT_EQ(db.keyspace().cache().reserved(), 0U);
+  EXPECT_EQ(index_fault(db), "");
+}
+
+TEST(StoredIndexes, DirtyPagesTakeAtMostAQuarterOfTheKeyCache) {
+  constexpr std::size_t kBudget = 32 << 10;
+  Database db(0, 1, kLeavesAtOnce, {}, kBudget);
+  db.run(four_collections(300).back());
+  await_checkpoint(db);
+  std::size_t most = 0;
+  for (int i = 0; i < 50; ++i) {
+    EXPECT_EQ(db.run("ZREM z " + numbered(6 * i)), "1");
+    most = std::max(most, db.keyspace().cache().reserved());
+    EXPECT_LE(db.keyspace().cache().bytes(), kBudget);
+  }
+  EXPECT_GT(most, kBudget / 8);
+  EXPECT_LE(most, kBudget / 4);
+  EXPECT_EQ(index_fault(db), "");
 }
 
 TEST(StoredIndexes, SmallCollectionsHaveNone) {
@@ -204,7 +256,9 @@ TEST(StoredIndexes, ACorruptRowFailsAtMostOneCommandAndIsRebuilt) {
   for (std::size_t row = 0;; ++row) {
     Database db(0, 1, kLeavesAtOnce);
     db.run(four_collections(20).back());
-    db.build_indexes();
+    await_checkpoint(db);
+    db.run("ZADD z 1 logged");
+    ASSERT_EQ(count_rows(db, 'l'), 1U);
     const std::string all = db.run("ZRANGE z 0 -1");
     const std::vector<std::string> rows = index_rows(db);
     ASSERT_GT(rows.size(), 5U);

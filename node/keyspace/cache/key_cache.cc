@@ -434,7 +434,7 @@ void KeyCache::drop_indexes(Entry& entry) {
 // ---- The budget ---------------------------------------------------------------------------------
 
 std::size_t KeyCache::limit() const {
-  std::size_t staying = 0;
+  std::size_t staying = reserved_bytes_;
   for (const Entry* entry : held_)
     staying += bytes_of(*entry) - entry->leaves.bytes() + entry->indexes->charged;
   return std::max(budget_bytes_, staying + budget_bytes_ / kOthersShare);
@@ -479,6 +479,12 @@ void KeyCache::set_budget(std::size_t bytes) {
   if (bytes_ > budget_bytes_) free_memory();
 }
 
+void KeyCache::set_reserved(std::size_t bytes) {
+  const std::size_t before = std::exchange(reserved_bytes_, bytes);
+  bytes_ = bytes_ - before + bytes;
+  if (bytes > before && bytes_ > budget_bytes_) free_memory();
+}
+
 void KeyCache::clear() {
   stored_at_.clear();
   for (const auto& entry : entries_) drop_indexes(*entry);
@@ -487,7 +493,7 @@ void KeyCache::clear() {
   filters_.clear();
   filter_bytes_ = 0;
   last_ = nullptr;
-  bytes_ = 0;
+  bytes_ = reserved_bytes_;
 }
 
 }  // namespace kv

@@ -96,6 +96,11 @@ class KeyCache {
   // which no row can change.
   void put_row(const Name& row, std::string_view contents);
 
+  // The part of the budget that others hold, namely the dirty pages of stored indexes. It is included
+  // in bytes(), and outlasts clear(). Raising it evicts keys.
+  std::size_t reserved() const { return reserved_bytes_; }
+  void set_reserved(std::size_t bytes);
+
   void clear();
   // Returns the memory in use.
   std::size_t bytes() const { return bytes_; }
@@ -153,12 +158,13 @@ class KeyCache {
   bool keeps_indexes(Entry& entry);
   void drop_indexes(Entry& entry);
   void drop(Entry& entry);
-  // Returns the budget in bytes, raised for the indexes that cannot be evicted.
+  // Returns the budget in bytes, raised for what cannot be evicted.
   std::size_t limit() const;
   void free_memory();
 
   std::size_t budget_bytes_;
   std::size_t bytes_ = 0;
+  std::size_t reserved_bytes_ = 0;
   std::vector<std::unique_ptr<Entry>> entries_;
   std::vector<Entry*> indexed_;  // The entries that have indexes.
   // This map is never iterated, because its order is not deterministic.

@@ -1,7 +1,7 @@
 #include "node/keyspace/index/counted_tree.h"
 
 #include <algorithm>
-#include <array>
+#include <cstring>
 #include <utility>
 
 #include "node/base/bytes.h"
@@ -49,11 +49,22 @@ std::string inner_slot(std::string_view lower_bound, std::uint64_t size, std::ui
   return slot;
 }
 
-void set_child_size(std::string& page, const TreeSlot& slot, std::uint64_t size) {
+void set_child_size(const PageEditor& page, const TreeSlot& slot, std::uint64_t size) {
   std::string encoded;
   append_varint(encoded, size);
-  const std::size_t old_bytes = varint_bytes(slot.size);
-  page.replace(slot.end - varint_bytes(slot.child) - old_bytes, old_bytes, encoded);
+  const std::size_t end = slot.end - varint_bytes(slot.child);
+  page.replace(end - varint_bytes(slot.size), end, encoded);
+}
+
+// Like `a < b`. Most keys of a page differ within a few bytes, so a call of memcmp would cost more.
+[[gnu::always_inline]] inline bool sorts_before(std::string_view a, std::string_view b) {
+  const std::size_t common = std::min(a.size(), b.size());
+  std::size_t at = 0;
+  while (at + 8 <= common && std::memcmp(a.data() + at, b.data() + at, 8) == 0) at += 8;
+  for (; at < common; ++at)
+    if (a[at] != b[at])
+      return static_cast<unsigned char>(a[at]) < static_cast<unsigned char>(b[at]);
+  return a.size() < b.size();
 }
 
 // Returns the slot of the child that `key` belongs to, and adds the earlier keys to `rank`.
@@ -61,7 +72,7 @@ TreeSlot child_for(std::string_view page, std::string_view key, std::uint64_t& r
   TreeSlot slot = slot_at(page, 0, true);
   while (slot.end < page.size()) {
     const TreeSlot next = slot_at(page, slot.end, true);
-    if (key < next.key) break;
+    if (sorts_before(key, next.key)) break;
     rank += slot.size;
     slot = next;
   }
@@ -74,9 +85,10 @@ TreeSlot slot_for(std::string_view page, std::string_view key, std::uint64_t& ra
   std::size_t at = 0;
   for (; at < page.size(); ++rank) {
     const TreeSlot slot = slot_at(page, at, false);
-    const int order = slot.key.compare(key);
-    if (order == 0) return slot;
-    if (order > 0) break;
+    if (!sorts_before(slot.key, key)) {
+      if (slot.key == key) return slot;
+      break;
+    }
     at = slot.end;
   }
   return {.begin = at, .end = at};
@@ -98,35 +110,16 @@ std::string_view shortest_bound(std::string_view lower, std::string_view upper) 
 
 }  // namespace
 
-void append_sortable(std::string& out, std::uint64_t number) {
-  std::array<char, sizeof number> bytes{};
-  for (std::size_t i = bytes.size(); i-- > 0; number >>= 8U) bytes[i] = static_cast<char>(number);
-  out.append(bytes.data(), bytes.size());
-}
-
-CountedTree::CountedTree(IndexRows& rows, const storage::View& view, std::string prefix,
-                         const Root& root, std::size_t page_bytes)
-    : rows_(rows),
-      view_(view),
-      row_(std::move(prefix)),
-      prefix_bytes_(row_.size()),
-      page_bytes_(page_bytes),
-      root_(root) {}
-
-std::string_view CountedTree::row_of(std::uint64_t page) const {
-  row_.resize(prefix_bytes_);
-  append_sortable(row_, page);
-  return row_;
-}
-
 absl::StatusOr<std::string_view> CountedTree::read(std::uint64_t page) const {
-  auto row = rows_.get(view_, row_of(page));
-  if (row.ok() && row->empty()) return broken_index_error();
-  return row;
+  return pages_.read(view_, {index_, page});
 }
 
-std::uint64_t CountedTree::add_page(std::string contents) {
-  rows_.put(row_of(root_.next_page), std::move(contents));
+absl::StatusOr<PageEditor> CountedTree::edit(std::uint64_t page) {
+  return pages_.edit(view_, {index_, page});
+}
+
+std::uint64_t CountedTree::add_page(std::string_view contents) {
+  pages_.add({index_, root_.next_page}, contents);
   return root_.next_page++;
 }
 
@@ -182,27 +175,29 @@ absl::Status CountedTree::insert(std::string_view key) {
 absl::StatusOr<std::optional<CountedTree::Split>> CountedTree::insert_below(std::uint64_t page,
                                                                             std::uint64_t height,
                                                                             std::string_view key) {
-  const auto row = rows_.edit(view_, row_of(page));
-  if (!row.ok()) return row.status();
-  std::string& slots = **row;
+  const auto editor = edit(page);
+  if (!editor.ok()) return editor.status();
+  const PageEditor& slots = *editor;
   std::uint64_t rank = 0;
   if (height == 0) {
-    const TreeSlot slot = slot_for(slots, key, rank);
+    const TreeSlot slot = slot_for(slots.bytes(), key, rank);
     if (slot.end > slot.begin) return broken_index_error();
-    slots.insert(slot.begin, bottom_slot(key));
+    slots.replace(slot.begin, slot.begin, bottom_slot(key));
     return split_if_full(slots, false);
   }
-  const TreeSlot slot = child_for(slots, key, rank);
+  const TreeSlot slot = child_for(slots.bytes(), key, rank);
   const auto result = insert_below(slot.child, height - 1, key);
   if (!result.ok()) return result.status();
   const std::optional<Split>& upper = *result;
   if (upper.has_value())
-    slots.insert(slot.end, inner_slot(upper->lower_bound, upper->size, upper->page));
+    slots.replace(slot.end, slot.end, inner_slot(upper->lower_bound, upper->size, upper->page));
   set_child_size(slots, slot, slot.size + 1 - (upper.has_value() ? upper->size : 0));
   return split_if_full(slots, true);
 }
 
-std::optional<CountedTree::Split> CountedTree::split_if_full(std::string& page, bool is_inner) {
+std::optional<CountedTree::Split> CountedTree::split_if_full(const PageEditor& editor,
+                                                             bool is_inner) {
+  const std::string_view page = editor.bytes();
   if (page.size() <= page_bytes_) return std::nullopt;
   std::size_t slots = 0;
   std::uint64_t upper_size = 0;
@@ -220,29 +215,29 @@ std::optional<CountedTree::Split> CountedTree::split_if_full(std::string& page, 
   const std::string_view next = slot_at(page, last.end, is_inner).key;
   Split upper{std::string(is_inner ? next : shortest_bound(last.key, next)), upper_size,
               add_page(page.substr(last.end))};
-  page.resize(last.end);
+  editor.replace(last.end, page.size(), "");
   return upper;
 }
 
-// A page that loses its last slot is empty, so its row is erased.
+// A page that loses its last slot is empty, which frees it.
 absl::Status CountedTree::erase(std::string_view key) {
   if (root_.size == 0) return broken_index_error();
   --root_.size;
   std::uint64_t rank = 0;
-  auto row = rows_.edit(view_, row_of(root_.page));
-  for (std::uint64_t height = root_.height; height > 0 && row.ok(); --height) {
-    const TreeSlot slot = child_for(**row, key, rank);
+  auto page = edit(root_.page);
+  for (std::uint64_t height = root_.height; height > 0 && page.ok(); --height) {
+    const TreeSlot slot = child_for(page->bytes(), key, rank);
     if (slot.size == 1)
-      (*row)->erase(slot.begin, slot.end - slot.begin);
+      page->replace(slot.begin, slot.end, "");
     else
-      set_child_size(**row, slot, slot.size - 1);
-    row = rows_.edit(view_, row_of(slot.child));
+      set_child_size(*page, slot, slot.size - 1);
+    page = edit(slot.child);
   }
-  if (!row.ok()) return row.status();
-  const TreeSlot slot = slot_for(**row, key, rank);
+  if (!page.ok()) return page.status();
+  const TreeSlot slot = slot_for(page->bytes(), key, rank);
   if (slot.end == slot.begin) return broken_index_error();
-  (*row)->erase(slot.begin, slot.end - slot.begin);
-  return (*row)->empty() ? shrink() : absl::OkStatus();
+  page->replace(slot.begin, slot.end, "");
+  return page->bytes().empty() ? shrink() : absl::OkStatus();
 }
 
 absl::Status CountedTree::shrink() {
@@ -251,7 +246,9 @@ absl::Status CountedTree::shrink() {
     if (!page.ok()) return page.status();
     const TreeSlot first = slot_at(*page, 0, true);
     if (first.end < page->size()) break;
-    rows_.erase(row_of(std::exchange(root_.page, first.child)));
+    const auto old_root = edit(std::exchange(root_.page, first.child));
+    if (!old_root.ok()) return old_root.status();
+    old_root->replace(0, first.end, "");
   }
   return absl::OkStatus();
 }

@@ -15,12 +15,9 @@
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
-#include "node/keyspace/index/index_rows.h"
+#include "node/keyspace/index/index_pages.h"
 
 namespace kv {
-
-// Appends 8 bytes that sort as the numbers do.
-void append_sortable(std::string& out, std::uint64_t number);
 
 class CountedTree {
  public:
@@ -32,9 +29,10 @@ class CountedTree {
     std::uint64_t next_page = 0;  // No page number is used twice.
   };
 
-  // A page's row is named by `prefix` and its number. It is split if it exceeds `page_bytes`.
-  CountedTree(IndexRows& rows, const storage::View& view, std::string prefix, const Root& root,
-              std::size_t page_bytes);
+  // `index` is the first part of each PageId. A page is split if it exceeds `page_bytes`.
+  CountedTree(IndexPages& pages, const storage::View& view, std::uint64_t index, const Root& root,
+              std::size_t page_bytes)
+      : pages_(pages), view_(view), index_(index), page_bytes_(page_bytes), root_(root) {}
 
   const Root& root() const { return root_; }
 
@@ -56,21 +54,19 @@ class CountedTree {
     std::uint64_t page;
   };
 
-  // Returns the key of a page's row. It is valid until the next call.
-  std::string_view row_of(std::uint64_t page) const;
   absl::StatusOr<std::string_view> read(std::uint64_t page) const;
-  std::uint64_t add_page(std::string contents);
+  absl::StatusOr<PageEditor> edit(std::uint64_t page);
+  std::uint64_t add_page(std::string_view contents);
   // Inserts the key below a page that has `height` levels under it.
   absl::StatusOr<std::optional<Split>> insert_below(std::uint64_t page, std::uint64_t height,
                                                     std::string_view key);
-  std::optional<Split> split_if_full(std::string& page, bool is_inner);
+  std::optional<Split> split_if_full(const PageEditor& editor, bool is_inner);
   // Removes root pages that have only one child.
   absl::Status shrink();
 
-  IndexRows& rows_;
+  IndexPages& pages_;
   const storage::View& view_;
-  mutable std::string row_;  // The prefix, followed by the number of the page that was named last.
-  const std::size_t prefix_bytes_;
+  const std::uint64_t index_;
   const std::size_t page_bytes_;
   Root root_;
 };

@@ -94,10 +94,11 @@ absl::StatusOr<bool> advance_build(Keyspace& keyspace, const Transaction& tx,
 
 absl::StatusOr<std::size_t> build_indexes(Keyspace& keyspace, Transaction& tx, std::size_t limit) {
   StoredIndexes& indexes = keyspace.indexes();
-  if (!indexes.may_build()) return 0;
   IndexCatalog& catalog = indexes.catalog();
   if (const absl::Status loaded = catalog.load(tx.view); !loaded.ok())
     return indexes.checked(loaded);
+  if (!indexes.may_build()) return 0;
+  catalog.checkpoint_if_old(tx.wall);
   catalog.tidy();
   if (const std::string prefix = indexes.take_request(); !prefix.empty()) catalog.enqueue(prefix);
 

@@ -15,7 +15,6 @@ constexpr char kStateRow = 'S';
 constexpr char kTrustRow = 'T';
 constexpr char kGenerationRows = 'g';
 constexpr char kHeaderRows = 'h';
-constexpr char kPageRows = 'p';
 constexpr char kQueueRows = 'q';
 constexpr char kRowIsPresent[] = "1";
 
@@ -29,12 +28,6 @@ std::string IndexCatalog::row(char tag, std::string_view rest) const {
   std::string key = generation_prefix_;
   key.append(1, tag).append(rest);
   return key;
-}
-
-std::string IndexCatalog::pages_of(const IndexHeader& header) const {
-  std::string prefix = row(kPageRows);
-  append_sortable(prefix, header.id);
-  return prefix;
 }
 
 // ---- Generations --------------------------------------------------------------------------------
@@ -74,6 +67,8 @@ absl::Status IndexCatalog::read_state(const storage::View& view) {
   } else {
     survey_position_.assign(1, static_cast<char>(PolicyKind::kRedis));
   }
+  if (absl::Status opened = pages_.open(view, generation_prefix_, !is_trusted_); !opened.ok())
+    return opened;
   keys_ = std::move(keys);
   is_loaded_ = true;
   return absl::OkStatus();
@@ -99,12 +94,14 @@ void IndexCatalog::tidy() {
 
 void IndexCatalog::distrust() {
   rows_.erase(state_row(kTrustRow));
+  pages_.clear();
   keys_ = {};
   is_loaded_ = may_have_queued_ = false;
 }
 
 void IndexCatalog::clear() {
   rows_.clear();
+  pages_.clear();
   keys_ = {};
   is_loaded_ = may_have_queued_ = false;
 }
@@ -139,12 +136,11 @@ void IndexCatalog::update(const Collection& collection, const IndexHeader& heade
 void IndexCatalog::drop(const Collection& collection, const IndexHeader& header) {
   keys_.remove(collection.key, collection.kind);
   rows_.erase(row(kHeaderRows, collection.prefix));
-  if (header.root.size > 0)
-    rows_.erase_range(pages_of(header), storage::prefix_end(pages_of(header)));
+  pages_.drop(header.id, header.root.size > 0);
 }
 
 CountedTree IndexCatalog::tree(const storage::View& view, const IndexHeader& header) {
-  return {rows_, view, pages_of(header), header.root, limits_.page_bytes()};
+  return {pages_, view, header.id, header.root, limits_.page_bytes()};
 }
 
 // ---- Background work ----------------------------------------------------------------------------

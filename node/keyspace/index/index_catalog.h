@@ -4,7 +4,8 @@
 //   'S'                                     the generation, the next id and the survey's position
 //   'T'                                     present if the generation is *trusted*
 //   'g', generation (8), 'h', collection    the header of an index (index_header.h)
-//   'g', generation (8), 'p', id (8), page  a page of its tree (counted_tree.h)
+//   'g', generation (8), 'l', number (8)    a row of the pages' redo log (index_pages.h)
+//   'g', generation (8), 'p', id (8), page  a page of an index's tree (counted_tree.h)
 //   'g', generation (8), 'q', collection    present while the collection is queued
 //
 // load() abandons a generation that is not trusted, and begins an empty one. No generation is trusted
@@ -21,6 +22,7 @@
 #include "node/keyspace/index/collection.h"
 #include "node/keyspace/index/index_header.h"
 #include "node/keyspace/index/index_limits.h"
+#include "node/keyspace/index/index_pages.h"
 #include "node/keyspace/index/index_rows.h"
 #include "node/keyspace/index/indexed_keys.h"
 
@@ -29,9 +31,12 @@ namespace kv {
 class IndexCatalog {
  public:
   IndexCatalog(Replica& replica, KeyCache& cache, const IndexLimits& limits)
-      : replica_(replica), limits_(limits), rows_(replica, cache) {}
+      : replica_(replica),
+        limits_(limits),
+        rows_(replica, cache),
+        pages_(replica, cache, rows_, limits) {}
 
-  // Reads the list of indexes, unless that has been done. It writes nothing.
+  // Reads the list of indexes and the redo log, unless that has been done. It writes nothing.
   absl::Status load(const storage::View& view) {
     return is_loaded_ ? absl::OkStatus() : read_state(view);
   }
@@ -40,7 +45,10 @@ class IndexCatalog {
   // Forgets everything, because the replica has discarded its data. load() must follow.
   void clear();
   // Moves all changes into the batch.
-  void flush(storage::WriteBatch& batch) { rows_.flush(batch); }
+  void flush(storage::WriteBatch& batch) {
+    pages_.flush(batch);
+    rows_.flush(batch);
+  }
   // The result is empty until load() has succeeded. All functions below require that.
   const IndexedKeys& keys() const { return keys_; }
 
@@ -74,6 +82,7 @@ class IndexCatalog {
   bool may_trust() const;
   // Erases abandoned generations, and trusts the current one once that is allowed.
   void tidy();
+  void checkpoint_if_old(WallMs now) { pages_.checkpoint_if_old(now); }
 
  private:
   absl::Status read_state(const storage::View& view);
@@ -81,11 +90,11 @@ class IndexCatalog {
   // Return the key of row 'S' or 'T', and that of a row of the current generation.
   std::string state_row(char tag) const;
   std::string row(char tag, std::string_view rest = {}) const;
-  std::string pages_of(const IndexHeader& header) const;
 
   Replica& replica_;
   const IndexLimits limits_;
   IndexRows rows_;
+  IndexPages pages_;
   IndexedKeys keys_;
   bool is_loaded_ = false;
 

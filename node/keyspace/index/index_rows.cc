@@ -1,10 +1,17 @@
 #include "node/keyspace/index/index_rows.h"
 
+#include <array>
 #include <utility>
 
 #include "node/base/sealed.h"
 
 namespace kv {
+
+void append_sortable(std::string& out, std::uint64_t number) {
+  std::array<char, sizeof number> bytes{};
+  for (std::size_t i = bytes.size(); i-- > 0; number >>= 8U) bytes[i] = static_cast<char>(number);
+  out.append(bytes.data(), bytes.size());
+}
 
 absl::Status broken_index_error() {
   return absl::InternalError(
@@ -15,24 +22,21 @@ absl::StatusOr<std::string_view> IndexRows::get(const storage::View& view, std::
   if (const auto found = changed_.find(key); found != changed_.end())
     return std::string_view(found->second);
   if (const auto cached = cache_.find_row({replica_.partition(), key})) return *cached;
-  auto stored = view.get(storage::Family::kMeta, key);
-  if (!stored.ok()) return replica_.record_if_corrupt(stored.status());
-  if (!stored->has_value()) return std::string_view();
-  last_read_ = **std::move(stored);
-  const auto row = unseal(last_read_);
-  if (!row.ok()) return broken_index_error();
-  cache_.put_row({replica_.partition(), key}, *row);
-  return *row;
+  auto stored = get_uncached(view, key);
+  if (!stored.ok()) return stored.status();
+  last_read_ = *std::move(stored);
+  cache_.put_row({replica_.partition(), key}, last_read_);
+  return std::string_view(last_read_);
 }
 
-absl::StatusOr<std::string*> IndexRows::edit(const storage::View& view, std::string_view key) {
-  const auto at = changed_.lower_bound(key);
-  if (at != changed_.end() && at->first == key && !at->second.empty()) return &at->second;
-  const auto row = get(view, key);
-  if (!row.ok()) return row.status();
-  if (row->empty()) return broken_index_error();
-  replica_.mark_dirty();
-  return &changed_.emplace_hint(at, key, *row)->second;
+absl::StatusOr<std::string> IndexRows::get_uncached(const storage::View& view,
+                                                    std::string_view key) const {
+  const auto stored = view.get(storage::Family::kMeta, key);
+  if (!stored.ok()) return replica_.record_if_corrupt(stored.status());
+  if (!stored->has_value()) return std::string();
+  const auto row = unseal(**stored);
+  if (!row.ok()) return broken_index_error();
+  return std::string(*row);
 }
 
 void IndexRows::put(std::string_view key, std::string row) {

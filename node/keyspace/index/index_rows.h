@@ -7,6 +7,7 @@
 // Not thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
@@ -19,6 +20,9 @@
 
 namespace kv {
 
+// Appends 8 bytes that sort as the numbers do.
+void append_sortable(std::string& out, std::uint64_t number);
+
 // Returns the error for an index that is corrupt, or contradicts the leaves.
 absl::Status broken_index_error();
 
@@ -28,9 +32,8 @@ class IndexRows {
 
   // Returns the row, or an empty view if it is absent. It is valid until the next read or change.
   absl::StatusOr<std::string_view> get(const storage::View& view, std::string_view key);
-  // Returns the row, which must exist, to be changed in place. It is valid until flush(). A row that
-  // is left empty is erased.
-  absl::StatusOr<std::string*> edit(const storage::View& view, std::string_view key);
+  // Like get(), for a row that is read only once and was not written through this object.
+  absl::StatusOr<std::string> get_uncached(const storage::View& view, std::string_view key) const;
 
   void put(std::string_view key, std::string row);
   void erase(std::string_view key) { put(key, ""); }

@@ -3,7 +3,7 @@
 #include <bit>
 #include <cstdint>
 
-#include "node/keyspace/index/counted_tree.h"
+#include "node/keyspace/index/index_rows.h"
 
 namespace kv {
 namespace {

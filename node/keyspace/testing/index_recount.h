@@ -55,10 +55,32 @@ class IndexRecount {
     return row.empty() ? "" : std::move(row.mapped());
   }
 
+  // Applies the redo log to the pages, and removes it. Returns false if an edit lies outside its page.
+  bool replay_log(const std::string& generation) {
+    for (std::uint64_t number = 0;; ++number) {
+      std::string key = generation + 'l';
+      append_sortable(key, number);
+      const std::string edits = take(key);
+      if (edits.empty()) return true;
+      for (ByteReader reader(edits); !reader.at_end();) {
+        key = generation + 'p';
+        append_sortable(key, reader.varint());
+        append_sortable(key, reader.varint());
+        std::string page = take(key);
+        const std::uint64_t offset = reader.varint();
+        const std::uint64_t removed = reader.varint();
+        if (offset + removed > page.size()) return false;
+        page.replace(offset, removed, reader.sized());
+        if (!page.empty()) rows_.emplace(key, std::move(page));
+      }
+    }
+  }
+
   std::string check_all() {
     if (take("T").empty()) return "";
     std::string generation = "g";
     append_sortable(generation, ByteReader(take("S")).varint());
+    if (!replay_log(generation)) return "the redo log does not fit the pages";
     const std::string headers = generation + 'h';
     while (!rows_.empty() && rows_.begin()->first.starts_with(headers)) {
       const std::string prefix = rows_.begin()->first.substr(headers.size());

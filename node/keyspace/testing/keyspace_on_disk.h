@@ -25,6 +25,7 @@ class KeyspaceOnDisk final : public ReplicaOnDisk {
 
  private:
   void on_open() override {
+    keyspace_.reset();
     keyspace_.emplace(**this, &keyspace_events_, &cache_.emplace(cache_bytes_), limits_);
   }
 
