@@ -339,6 +339,7 @@ def main() -> None:
     try:
         with cluster:
             cluster.link()
+            eventually(lambda: all(map(cluster.has_voted, NODES)), "the vote on the disk format")
             cluster.client("eu1").set("first", "creates the database")
             cluster.converge()
             measure_latency(cluster, report, keys)

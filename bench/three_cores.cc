@@ -80,6 +80,7 @@ struct Node {
     rocksdb.write_buffer_bytes = memory.write_buffer_bytes;
     engine = checked(storage::RocksdbEngine::open(rocksdb));
     CoreOptions of_core = shard_options(options, rings.latest(), 0).core;
+    of_core.key_cache_bytes = memory.key_cache;
     of_core.format = kLatestFormat;  // as in a new directory
     of_core.run_script =
         scripts::charged_to(MemoryBudget::unlimited(), scripts::memory_of_script(std::nullopt));

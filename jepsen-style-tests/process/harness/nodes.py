@@ -77,6 +77,9 @@ class ConfiguredNodes:
             raise Failure(done)
         return done
 
+    def has_voted(self, node):
+        return json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] == LATEST_FORMAT
+
     def redis(self, node, **options):
         return redis.Redis("127.0.0.1", self.ports[node]["redis"], **{"socket_timeout": PATIENCE, "decode_responses": True} | options)
 
@@ -142,9 +145,6 @@ class Nodes(ConfiguredNodes):
         """Waits until the nodes see each other and their replicas are equal."""
         self.await_views()
         self.kv("converged", "--wait")
-
-    def has_voted(self, node):
-        return json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] == LATEST_FORMAT
 
     def are_bootstrapped(self):
         nodes = json.loads(self.kv("status", "-o", "json").stdout)["nodes"]
