@@ -61,10 +61,11 @@ Words words_of(const election::Resignation& said) {
 }
 Words words_of(const election::Check&) { return {kCheck}; }
 Words words_of(const election::Offer& said) {
-  return {kOffer, std::to_string(said.round), std::to_string(said.reached)};
+  return {kOffer, std::to_string(static_cast<std::int64_t>(said.round)),
+          std::to_string(static_cast<std::int64_t>(said.reached))};
 }
 Words words_of(const election::Acceptance& said) {
-  return {kAcceptance, std::to_string(said.round)};
+  return {kAcceptance, std::to_string(static_cast<std::int64_t>(said.round))};
 }
 Words words_of(const election::Claim& said) {
   return {kClaim, std::to_string(said.epoch), said.wants_durable ? "1" : "0"};
