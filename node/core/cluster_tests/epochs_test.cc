@@ -220,6 +220,16 @@ TEST_F(Fencing, LowDisksStillServeReadsAndDeletesAfterAFailover) {
   EXPECT_EQ(run((old + 2) % 3, {"DEL", "jobs"}), "1");
 }
 
+TEST_F(Fencing, AWriteThatLowDisksDoNotConfirmNamesTheCause) {
+  const std::size_t primary = start();
+  for (const std::size_t node : {(primary + 1) % 3, (primary + 2) % 3})
+    cluster_.set_low_disk(node, "disk full");
+  cluster_.run_for(500);
+  const std::string reply = run(primary, {"SET", "k", "v"});
+  EXPECT_THAT(reply, StartsWith("TIMEOUT"));
+  EXPECT_THAT(reply, ::testing::HasSubstr("low on disk space"));
+}
+
 TEST_F(Fencing, ALowDiskHandsOverWhenAReplicaWithSpaceReturns) {
   const std::size_t old = start();
   for (const std::size_t node : {(old + 1) % 3, (old + 2) % 3})

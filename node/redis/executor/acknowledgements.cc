@@ -200,10 +200,14 @@ void CommandAcknowledgements::expire(Step& step) {
       unconfirmed_.set_deadline(it, after_ms(step.now.mono, kDefaultDeadlineMs));
       continue;
     }
+    const Partition partition = it->first.first;
+    const bool lacks_space = election_.reaches_majority(partition, peer_states_.self) &&
+                             !election_.majority_has_space(partition);
     fail(step, it,
          absl::StrCat("fewer replicas than ", to_string(it->second.quorum.level()),
                       " needs confirmed ", it->second.has_written ? "it" : "the earlier writes",
-                      " in time"));
+                      " in time",
+                      lacks_space ? " (too many are low on disk space: see `kv status`)" : ""));
   }
 }
 
