@@ -319,6 +319,12 @@ void Election::begin(Step& step, Partition partition, State& state) {
   if (!state.is_primary) {
     if (const auto better = far_ahead(partition, state); better.has_value() && !state.is_named)
       return hand_over(step, partition, state, better);
+    // A message that crossed this node's resignation can make it a candidate despite its low disk.
+    // As the primary, it would reject writes that another replica could take.
+    if (is_low_on_disk_)
+      for (const NodeIndex node : near_replicas(partition))
+        if (state.able.contains(node) && is_able(step.now, partition, node, false))
+          return return_to(step, partition, node);
     // One that fewer than most replicas have agreed to gives way to the one before.
     state.term += are_most ? 2 : -1;
     KV_MARK(kPrimaryBegins);

@@ -158,6 +158,25 @@ TEST(EvenPrimaries, AnOwnerThatReachesFewerReplicasWaits) {
   EXPECT_EQ(cluster.primaries()[owner], 1U);
 }
 
+TEST(EvenPrimaries, ACommandInFlightDoesNotReelectAnOwnerThatIsLowOnDisk) {
+  CountingCluster cluster(CountingCluster::options(3, 1), Level::kOne);
+  const std::size_t owner = cluster.replica_at(0);
+  const std::size_t with_space = cluster.replica_at(2);
+  cluster.count();
+  cluster.set_low_disk(cluster.replica_at(1), "disk full");
+  cluster.run_for(1000);
+  ASSERT_EQ(cluster.primaries()[owner], 1U);
+
+  // The forwarded command and the owner's resignation cross on the network.
+  cluster.set_faults({.min_delay_us = 20'000, .max_delay_us = 21'000});
+  cluster.set_low_disk(owner, "disk full");
+  const std::uint64_t id = cluster.command(with_space, {"SET", "k", "v"}, 10'000, Level::kOne);
+  EXPECT_EQ(cluster.answer_now(id).reply.text, "OK");
+  cluster.run_for(2000);
+  EXPECT_EQ(cluster.primaries()[owner], 0U);
+  EXPECT_EQ(cluster.primaries()[with_space], 1U);
+}
+
 TEST(EvenPrimaries, AnOwnerThatLacksWritesWaits) {
   CountingCluster cluster(CountingCluster::options(3, 1), Level::kOne);
   const std::size_t owner = cluster.replica_at(0);
