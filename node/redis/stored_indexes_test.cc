@@ -242,6 +242,7 @@ TEST(StoredIndexes, BeforeFormat3TheyLastOnlyUntilARestart) {
   // After the vote, the survey finds all four, however often it is interrupted.
   for (int i = 0; i < 80; ++i) {
     db.replica().reopen(kLatestFormat);
+    db.build_indexes(0);  // This turn only replays the redo log.
     db.build_indexes(10);
     ASSERT_EQ(index_fault(db), "");
   }

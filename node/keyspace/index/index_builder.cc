@@ -95,10 +95,13 @@ absl::StatusOr<bool> advance_build(Keyspace& keyspace, const Transaction& tx,
 absl::StatusOr<std::size_t> build_indexes(Keyspace& keyspace, Transaction& tx, std::size_t limit) {
   StoredIndexes& indexes = keyspace.indexes();
   IndexCatalog& catalog = indexes.catalog();
+  const std::size_t dirty_bytes = keyspace.cache().reserved();
   if (const absl::Status loaded = catalog.load(tx.view); !loaded.ok())
     return indexes.checked(loaded);
-  if (!indexes.may_build()) return 0;
+  // New dirty pages mean that the redo log has just been replayed, which is enough for one turn.
+  if (keyspace.cache().reserved() > dirty_bytes) return limit;
   catalog.checkpoint_if_old(tx.wall);
+  if (!indexes.may_build()) return 0;
   catalog.tidy();
   if (const std::string prefix = indexes.take_request(); !prefix.empty()) catalog.enqueue(prefix);
 

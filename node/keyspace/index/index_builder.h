@@ -14,6 +14,7 @@
 namespace kv {
 
 // Reads about `limit` leaves, and returns how much of that it used. Less means that no work is left.
+// It also replays the redo log of the pages after a start, and asks for checkpoints (index_pages.h).
 absl::StatusOr<std::size_t> build_indexes(Keyspace& keyspace, Transaction& tx, std::size_t limit);
 
 // Returns the number of queued collections, up to `limit`, plus 1 while the survey is running.

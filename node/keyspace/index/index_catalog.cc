@@ -94,7 +94,6 @@ void IndexCatalog::tidy() {
 
 void IndexCatalog::distrust() {
   rows_.erase(state_row(kTrustRow));
-  pages_.clear();
   keys_ = {};
   is_loaded_ = may_have_queued_ = false;
 }

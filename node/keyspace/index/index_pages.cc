@@ -100,7 +100,8 @@ std::string& IndexPages::add_dirty(PageId id, std::string_view contents) {
   return page.assign(contents);
 }
 
-// The pages have grown by at most what has been logged.
+// The contents have grown by at most what has been logged. A slot that is longer than the slack can
+// double the capacity of its page, which is not counted.
 std::size_t IndexPages::dirty_bytes() const { return initial_bytes_ + log_bytes_ + edits_.size(); }
 
 void IndexPages::reserve_in_cache() {

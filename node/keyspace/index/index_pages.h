@@ -30,7 +30,7 @@ struct PageId {
   auto operator<=>(const PageId&) const = default;
 };
 
-// Changes one dirty page, and logs the edits. It is valid until the next IndexPages::flush().
+// Changes one dirty page, and logs the edits. It may be kept only for one change of a tree.
 class PageEditor {
  public:
   PageEditor(PageId id, std::string& page, std::string& log) : id_(id), page_(&page), log_(&log) {}
@@ -57,7 +57,7 @@ class IndexPages {
   // Starts to use the rows whose keys begin with `prefix`, and replays their log unless they are new.
   // It writes nothing. All functions below except flush() and clear() require that it has succeeded.
   absl::Status open(const storage::View& view, std::string prefix, bool is_new);
-  // Forgets the dirty pages, because all indexes have been abandoned.
+  // Forgets the dirty pages, because their indexes no longer exist.
   void clear();
 
   // These fail with broken_index_error() if the page does not exist. The bytes are valid until the
