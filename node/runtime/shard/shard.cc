@@ -54,6 +54,9 @@ constexpr std::size_t kBytesForOthers = 1 << 20;
 // A script need not run when it is queued: it may wait in the core, and any later event may let it
 // go on. None waits longer than this.
 constexpr std::int64_t kScriptWaitsMs = 120'000;
+// In a write stall, RocksDB delays each commit longer than the last. After a commit that took this
+// long, threads that answer heartbeats stay out of the shard for as long as after a script.
+constexpr std::int64_t kSlowCommitUs = 100'000;
 
 // Messages that nobody waits for leave at once when the last of their kind is this old; else they gather until then, or until
 // there are so many. One alone waits less: its client may be about to ask for it, as WAIT does.
@@ -282,11 +285,12 @@ struct Shard::Impl {
   std::atomic<std::size_t> held_bytes{0};  // of all requests that have no answer yet
   bool accepting ABSL_GUARDED_BY(mutex) = false;
   bool is_stopping ABSL_GUARDED_BY(mutex) = false;
-  bool is_busy ABSL_GUARDED_BY(mutex) = false;                  // some thread executes the queue
-  bool is_woken ABSL_GUARDED_BY(mutex) = false;                 // the shard's thread is to do so
-  Instant wake_at ABSL_GUARDED_BY(mutex);                       // when the core wants its next step
-  Instant sleeping_until ABSL_GUARDED_BY(mutex) = kNever;       // the shard's thread
-  std::optional<Instant> scripts_until ABSL_GUARDED_BY(mutex);  // the core may hold one till then
+  bool is_busy ABSL_GUARDED_BY(mutex) = false;             // some thread executes the queue
+  bool is_woken ABSL_GUARDED_BY(mutex) = false;            // the shard's thread is to do so
+  Instant wake_at ABSL_GUARDED_BY(mutex);                  // when the core wants its next step
+  Instant sleeping_until ABSL_GUARDED_BY(mutex) = kNever;  // the shard's thread
+  // Until then a group may take long, because of a script or a slow commit.
+  std::optional<Instant> slow_until ABSL_GUARDED_BY(mutex);
 
   std::atomic<std::uint64_t> catalog_changes{0};
   std::atomic<std::uint64_t> expired_keys{0};
@@ -349,7 +353,7 @@ bool Shard::Impl::ask(Asked&& asked) {
   if (auto* write = std::get_if<ClientWrite>(&asked.request)) write->is_bulk = submits_bulk;
   if (const auto* command = std::get_if<ClientCommand>(&asked.request);
       command != nullptr && is_script(command->args))
-    scripts_until = after_ms(monotonic_now(), kScriptWaitsMs);
+    slow_until = after_ms(monotonic_now(), kScriptWaitsMs);
   if (submits_bulk)
     bulk_queue.emplace_back(std::move(asked));
   else
@@ -365,7 +369,7 @@ void Shard::Impl::ask_or_reject(Asked asked) {
 
 void Shard::Impl::post(Queued item, bool bulk) {
   const MutexLock lock(mutex);
-  if (is_script(item)) scripts_until = after_ms(monotonic_now(), kScriptWaitsMs);
+  if (is_script(item)) slow_until = after_ms(monotonic_now(), kScriptWaitsMs);
   if (bulk)
     bulk_queue.push_back(std::move(item));
   else
@@ -383,8 +387,8 @@ void Shard::Impl::wake() {
 
 bool Shard::Impl::may_execute(Turn::Length length) {
   if (length != Turn::Length::kBrief) return length == Turn::Length::kAny;
-  if (scripts_until.has_value() && *scripts_until <= monotonic_now()) scripts_until.reset();
-  return !scripts_until.has_value();
+  if (slow_until.has_value() && *slow_until <= monotonic_now()) slow_until.reset();
+  return !slow_until.has_value();
 }
 
 void Shard::Impl::help(Turn::Length length) {
@@ -593,7 +597,12 @@ void Shard::Impl::follow_ring() {
 void Shard::Impl::execute(Effects& effects) {
   follow_ring();
   if (!effects.batch.empty()) {
+    const Instant began = monotonic_now();
     const absl::Status committed = engine.commit(effects.batch);
+    if (const Instant ended = monotonic_now(); elapsed_us(began, ended) >= kSlowCommitUs) {
+      const MutexLock lock(mutex);
+      slow_until = after_ms(ended, kScriptWaitsMs);
+    }
     if (absl::IsResourceExhausted(committed)) {
       if (!effects.published.empty() || !effects.missed.empty())
         for (const auto kind : {PublicationKind::kMessage, PublicationKind::kKeyEvent})

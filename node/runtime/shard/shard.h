@@ -69,7 +69,7 @@ class Shard {
   // of them, and the others use their own threads. A Turn inside another one joins the outer one.
   class Turn {
    public:
-    // kBrief: others depend on this thread, so a shard that has scripts to run uses its own.
+    // kBrief: others depend on this thread, so a shard with scripts or slow commits uses its own.
     // kNone: the thread only queues, and every shard uses its own.
     enum class Length : std::uint8_t { kAny, kBrief, kNone };
     explicit Turn(Length length = Length::kAny);

@@ -357,6 +357,27 @@ TEST_F(ShardTest, ABriefTurnLeavesScriptsToTheShardsOwnThread) {
   EXPECT_EQ(ran_here, 0);
 }
 
+TEST_F(ShardTest, AfterASlowCommitABriefTurnLeavesTheWorkToTheShardsThread) {
+  start(1);
+  engine_.commits().hold();
+  auto written = submit(write_of("a"));
+  engine_.commits().await_waiting();
+  std::this_thread::sleep_for(std::chrono::milliseconds(150));
+  engine_.commits().open();
+  await(std::move(written));
+  for (int i = 0; i < 100; ++i) {
+    const auto answered_on = std::make_shared<std::promise<std::thread::id>>();
+    {
+      const Shard::Turn turn(Shard::Turn::Length::kBrief);
+      ASSERT_TRUE(shard_->submit(write_of("b"), [answered_on](const ClientWriteReply&) {
+        answered_on->set_value(std::this_thread::get_id());
+      }));
+    }
+    ASSERT_NE(await(answered_on->get_future()), std::this_thread::get_id());
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));  // Lets the shard become idle.
+  }
+}
+
 TEST_F(ShardTest, ItIsHungWhileACommitDoesNotEndButNotWhileScriptsDo) {
   const auto later = [](Instant from) { return after_ms(from, Shard::kHungMs); };
   std::atomic<int> hung_in_scripts = 0;
