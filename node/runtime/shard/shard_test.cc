@@ -362,7 +362,7 @@ TEST_F(ShardTest, AfterASlowCommitABriefTurnLeavesTheWorkToTheShardsThread) {
   engine_.commits().hold();
   auto written = submit(write_of("a"));
   engine_.commits().await_waiting();
-  std::this_thread::sleep_for(std::chrono::milliseconds(150));
+  ASSERT_EQ(written.wait_for(std::chrono::milliseconds(150)), std::future_status::timeout);
   engine_.commits().open();
   await(std::move(written));
   for (int i = 0; i < 100; ++i) {
@@ -374,7 +374,7 @@ TEST_F(ShardTest, AfterASlowCommitABriefTurnLeavesTheWorkToTheShardsThread) {
       }));
     }
     ASSERT_NE(await(answered_on->get_future()), std::this_thread::get_id());
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));  // Lets the shard become idle.
+    settle();
   }
 }
 
