@@ -35,14 +35,16 @@ class Load {
 
   void await_more(int writes) const {
     const int before = written_;
-    ASSERT_TRUE(eventually([&] { return written_ >= before + writes; }));
+    // Only progress is required, because a node under a sanitizer can be very slow.
+    for (int seen = before; seen < before + writes; seen = written_)
+      ASSERT_TRUE(eventually([&] { return written_ > seen; }));
   }
 
  private:
   void write(client::Client& client) {
     const std::string value(100'000, 'x');
     const client::WriteOptions options{.level = client::Level::kOne,
-                                       .timeout = std::chrono::seconds(1)};
+                                       .timeout = std::chrono::seconds(3)};
     for (int i = 0; !is_ending_; ++i)
       if (client.put("k" + std::to_string(i % 100), value, options).ok()) ++written_;
   }

@@ -33,7 +33,8 @@ TEST(Merging, ReadersAreShownOneValue) {
 
 TEST(Merging, ItsHeapIsChargedWhileItRuns) {
   const std::string holds =
-      "function merge(a, b) local kept = {} for i = 1, 20 do kept[i] = ('x'):rep(1e6) .. i end "
+      "function merge(a, b) local s, kept = ('x'):rep(1e3):rep(1e3), {} "
+      "for i = 1, 20 do kept[i] = s .. i end "
       "for i = 1, 1e6 do end return a > b and a or b end";
   MemoryBudget budget({.client_bytes = 1 << 20});
   std::atomic<bool> is_seen = false;
