@@ -21,7 +21,9 @@ class Load {
   explicit Load(const Cluster& cluster) {
     for (const Node& node : cluster.nodes()) {
       auto client = client::Client::connect(node.client);
-      if (!client.ok()) throw std::runtime_error(std::string(client.status().message()));
+      if (!eventually(
+              [&] { return client.ok() || (client = client::Client::connect(node.client)).ok(); }))
+        throw std::runtime_error(std::string(client.status().message()));
       clients_.push_back(*std::move(client));
       threads_.emplace_back([this, client = clients_.back().get()] { write(*client); });
     }
