@@ -74,8 +74,8 @@ struct ClientCommand {
   // Commands with the same one take effect in the order in which they came; 0: none. It hands over
   // only so many as may be under way.
   std::uint64_t connection = 0;
-  bool may_be_stale =
-      false;  // a read of a single-partition database need not see all that was acknowledged
+  // Any replica may answer a read, even if it lacks acknowledged writes.
+  bool may_be_stale = false;
   Durability durability = Durability::kOs;
   bool is_patient = false;  // once it has begun, its answer is waited for however long that takes
   // Whether its client is still there; asked if it begins after `wanted_until`. Valid until it is
