@@ -43,8 +43,7 @@ counts() {
 # start_counting_node: with the data of that node. It counts its instructions and who calls what.
 start_counting_node() {
   # Scrub reads so much each second, however slow the node is.
-  bench_settings=$'[replication]\nscrub_bytes_per_s = "1KiB"'
-  write_config 1 >"$bench_folder/counting.toml"
+  bench_settings=$'[replication]\nscrub_bytes_per_s = "1KiB"' write_config 1 >"$bench_folder/counting.toml"
   valgrind --quiet --tool=callgrind --compress-strings=no --callgrind-out-file="$bench_folder/calls" \
     "$bench_bin/kvnode" --config "$bench_folder/counting.toml" --node n1 --data-dir "$bench_folder/cluster-1/n1/data" \
     &>"$bench_folder/counting.log" &

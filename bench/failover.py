@@ -10,7 +10,7 @@ from threading import Event
 import redis
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "jepsen-style-tests/process"))
-from harness.nodes import ScriptNodes, make_config
+from harness.nodes import ScriptNodes, eventually, make_config
 
 DIRECTORY, PORT, ROUNDS = Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3])
 # How the primary goes, for how many seconds, and how it returns.
@@ -58,6 +58,7 @@ def one_round(nodes: ScriptNodes, leave: str, seconds: int, come_back: str) -> t
 
 
 with ScriptNodes(DIRECTORY, make_config(3, "", ports=count(PORT), kinds=("client", "peer", "redis"))) as cluster:
+    eventually(lambda: all(map(cluster.has_voted, cluster.ids)), "the vote on the disk format")
     print("| the primary is | longest wait of `INCR` | longest wait of `GET` | connections closed |\n|---|---|---|---|")
     for name, case in CASES.items():
         write, read, closed = zip(*(one_round(cluster, *case) for _ in range(ROUNDS)))

@@ -19,7 +19,6 @@ install_node_package() {
 cluster_with_records() {
   cluster up --fresh >/dev/null
   watch_cluster 3
-  await_format
   kv_bench get 0.2 --records "$keys" >/dev/null
   settle 2>/dev/null
   note_setup "Three nodes held $(with_commas "$keys") records of 100 bytes, and $callers callers sent one operation at a time each."

@@ -58,6 +58,15 @@ write_config() {
   printf '%s\n' "$bench_settings"
 }
 
+# await_format N: a new cluster votes on its disk format by itself, and the cost of a write depends on the format.
+await_format() {
+  local deadline=$((SECONDS + 30))
+  while "$kv" --endpoints "$(endpoints_of "$1")" cluster status -o json | jq -e '.voted_format < .format' >/dev/null; do
+    ((SECONDS < deadline)) || die "after 30 s the new cluster has not voted on its disk format"
+    sleep 0.1
+  done
+}
+
 # cluster_of N COMMAND ...: scripts/cluster on the one with N nodes, which each hold every key.
 cluster_of() {
   local nodes=$1 command=$2
@@ -66,7 +75,8 @@ cluster_of() {
     write_config "$nodes" >"$bench_folder/$nodes.toml"
     set -- --config "$bench_folder/$nodes.toml" "$@"
   fi
-  "$KV_ROOT/scripts/cluster" "$command" "$@" --dir "$bench_folder/cluster-$nodes"
+  "$KV_ROOT/scripts/cluster" "$command" "$@" --dir "$bench_folder/cluster-$nodes" || return
+  if [[ $command == up ]]; then await_format "$nodes"; fi
 }
 
 # The processes whose use is measured.

@@ -2,8 +2,8 @@
 # The caller sets `seconds` (of each measurement), `callers`, `load` (the kv that makes the load), `records_file` and `results` (a file).
 # shellcheck shell=bash disable=SC2154
 
-# note WORK SYSTEM RATE OPERATIONS CPU_MS P50_US P99_US: one measurement. bench/report.jq makes the medians. Work is put, get or mixed, in
-# calls of their own; put16, get16: 16 operations in each call; put10k, get10k: values of 10 KB; connect: a get on a new connection.
+# note WORK SYSTEM RATE OPERATIONS CPU_MS P50_US P99_US: one measurement. bench/report.jq makes the medians. Work is put, get or mixed, one
+# at a time; put16, get16: 16 operations in each call; put10k, get10k: values of 10 KB; connect: a get on a new connection.
 # In bench/beside.sh it is the name of a load, or job. In bench/grpc.sh it may be the letter of a YCSB workload.
 note() {
   jq -cn '$ARGS.positional as $a | ($a[2:] | map(fromjson)) as [$rate, $operations, $cpu_ms, $p50, $p99]
@@ -51,10 +51,6 @@ await_equal() { "$kv" converged --wait --timeout 60s &>/dev/null || die "after 6
 
 # Work that the servers have put off belongs to the last measurement, and would slow down the next one.
 await_deferred_work() { sleep "${deferred_seconds:-0.3}"; }
-
-# A new cluster votes on its disk format by itself, and the cost of a write depends on the format.
-await_format() { await 30 has_voted_on_format || die "after 30 s the new cluster has not voted on its disk format"; }
-has_voted_on_format() { "$kv" cluster status -o json | jq -e '.voted_format >= .format'; }
 
 # await_replicas SYSTEM PORT: the same for any system. The replicas of Redis and Kvrocks have the two ports after their primary's.
 await_replicas() {
@@ -114,6 +110,9 @@ dunlin_round() {
     import "$system, kv import"
     if serves_redis; then redis_clients "$system, Redis clients"; fi
     note_commands "kv get" "$kv" --level one get key-00000000
+  else
+    # The calls that "gRPC alone" answers.
+    for work in put get; do loaded "$work" "$system, unary" one --unary --no-request-ids; done
   fi
   stop_cluster "$nodes"
 }
@@ -239,7 +238,7 @@ floor_round() {
   KV_ENDPOINTS=$address
   await 10 "$load" status || die "$tools/floor_grpc does not answer on $address"
   # It keeps no records, so each run would send them again.
-  for work in put get put16 get16; do loaded "$work" "gRPC alone" one --records 1 --unary; done
+  for work in put get put16 get16; do loaded "$work" "gRPC alone" one --records 1 --unary --no-request-ids; done
   "$tools/client_cost" "$address" $((seconds * 3)) |
     jq -c '{work: "library", percent: ((.connect_us / .stub_us - 1) * 100)}' >>"$results"
   end_servers

@@ -18,7 +18,6 @@ fresh_cluster() {
   cluster up --fresh >/dev/null
   KV_ENDPOINTS=$(endpoints_of 3)
   watch_cluster 3
-  await_format
   kv_bench get 1 "${few[@]}" >/dev/null
   settle 2>/dev/null
 }

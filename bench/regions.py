@@ -197,7 +197,8 @@ def measure_bytes(cluster: TwoRegions, report: Report, keys: int) -> None:
     idle = (cluster.wire_bytes() - before) / 5
     report.paragraph(
         "**Traffic.** The kernel counts the bytes on the link, in both directions and with all headers. Each result for a write is the "
-        f"mean of {count:,} pipelined writes, after subtracting the idle traffic."
+        f"mean of {count:,} pipelined writes, after subtracting the idle traffic. The gRPC puts are those of `kv import`, "
+        "which have no request ids."
     )
     report.table("on the link", "bytes", "copies of key and value")
     report.row("each second without writes", f"{idle:,.0f}", "")

@@ -49,7 +49,7 @@ counted as $counted
        ratio: ratio(of("get16"; "\($three), Redis clients").ops_per_second; of("get16"; "Redis, 2 replicas").ops_per_second)},
       {what: "SET of 10 KB", ratio: ratio(of("put10k"; "\($three), Redis clients").ops_per_second; of("put10k"; "Redis, 2 replicas").ops_per_second)},
       {what: "GET of 10 KB", ratio: ratio(of("get10k"; "\($three), Redis clients").ops_per_second; of("get10k"; "Redis, 2 replicas").ops_per_second)},
-      {what: "gets on 3 nodes, against unary calls to gRPC alone", ratio: ratio(of("get"; $three).ops_per_second; of("get"; "gRPC alone").ops_per_second)},
+      {what: "unary gets on 1 node, against gRPC alone", ratio: rates("get"; "Dunlin, 1 node, unary"; "gRPC alone")},
       {what: "gets at QUORUM, against ONE", ratio: ratio(of("get"; "\($three), QUORUM").ops_per_second; of("get"; $three).ops_per_second)},
       {what: "`kv import` on 3 nodes, against Redis, pipelined by 16",
        ratio: ratio(of("put16"; "\($three), kv import").ops_per_second; of("put16"; "Redis, 2 replicas").ops_per_second)},

@@ -36,7 +36,7 @@ def comparison:
   ([["measurement", "result"]]
    + [$all.results[] | if .work == "idle" then ["CPU time of an idle node of three", "\(.percent) % of a core"]
         elif .work == "connection" then ["memory of a node for an idle Redis client", "\(.bytes | number) bytes"]
-        elif .work == "library" then ["CPU time that the client library adds to a get of the bare generated stub", "\(.percent) %"]
+        elif .work == "library" then ["CPU time that the client library adds to a unary get of the bare generated stub", "\(.percent) %"]
         elif .work == "command" then ["`\(.system)` in a shell loop", "\(.ms) ms"]
         elif .work == "count" then ["one \(.system) on a single node", "\(.instructions | number) instructions, \(.allocations | number) allocations, \(.switches | number) context switches"]
         elif .work == "figure" then [.system, (.figure | number)]
