@@ -158,6 +158,19 @@ TEST(StoredIndexes, CommitsLogTheirEditsUntilACheckpoint) {
   EXPECT_EQ(index_fault(db), "");
 }
 
+TEST(StoredIndexes, AnOldLogWaitsForDiskSpace) {
+  Database db(0, 1, kLeavesAtOnce);
+  db.run(four_collections(60).back());
+  await_checkpoint(db);
+  db.run("ZADD z 1 new");
+  db.keyspace().indexes().set_low_disk(true);
+  await_checkpoint(db);
+  EXPECT_EQ(count_rows(db, 'l'), 1U);
+  db.keyspace().indexes().set_low_disk(false);
+  await_checkpoint(db);
+  EXPECT_EQ(count_rows(db, 'l'), 0U);
+}
+
 TEST(StoredIndexes, DirtyPagesTakeAtMostAQuarterOfTheKeyCache) {
   constexpr std::size_t kBudget = 32 << 10;
   Database db(0, 1, kLeavesAtOnce, {}, kBudget);

@@ -100,8 +100,9 @@ absl::StatusOr<std::size_t> build_indexes(Keyspace& keyspace, Transaction& tx, s
     return indexes.checked(loaded);
   // New dirty pages mean that the redo log has just been replayed, which is enough for one turn.
   if (keyspace.cache().reserved() > dirty_bytes) return limit;
-  catalog.checkpoint_if_old(tx.wall);
+  // A full disk would reject the checkpoint, and each rejected commit restarts the core.
   if (!indexes.may_build()) return 0;
+  catalog.checkpoint_if_old(tx.wall);
   catalog.tidy();
   if (const std::string prefix = indexes.take_request(); !prefix.empty()) catalog.enqueue(prefix);
 
