@@ -6,6 +6,7 @@ KV_BIN_DIR names the directory of kv and kvnode. Exit code 4: a server is left o
 
 import argparse
 import gzip
+import itertools
 import os
 import re
 import signal
@@ -556,7 +557,7 @@ def sharded_cluster(lab: Lab, layout: str, mode: str) -> Cluster:
 
 @test("redis7")
 def sharded_targets(lab: Lab, kind: str) -> None:
-    for layout, mode in ("--slots", "cluster"), ("--slots", "standalone"), ("--sharded", "cluster"), ("--sharded", "replicated"):
+    for layout, mode in itertools.product(("--slots", "--sharded"), ("standalone", "replicated", "cluster")):
         with tempfile.TemporaryDirectory() as folder, Lab(folder, lab.patience) as own:
             source, cluster = Source(own, kind), sharded_cluster(own, layout, mode)
             fill(source, FEW)

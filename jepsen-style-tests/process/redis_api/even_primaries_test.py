@@ -23,6 +23,7 @@ def primaries(nodes: Nodes) -> list[int]:
 class EvenPrimaries(unittest.TestCase):
     def count(self, client: redis.Redis, prefix: str, is_over: Event) -> None:
         """Increments and reads counters in pipelines, and expects what a single server would answer."""
+        client.execute_command("CLIENT MODE STANDALONE")
         value = 0
         while value == 0 or not is_over.wait(0.01):
             pipeline = client.pipeline(transaction=False)
@@ -32,7 +33,12 @@ class EvenPrimaries(unittest.TestCase):
             self.assertEqual(pipeline.execute(), [value - 1, value, str(value)] * KEYS)
 
     def test_a_restarted_node_gets_its_share_back_under_load(self) -> None:
-        with Nodes(3, "partitions = 8\n[server]\nshards = 2") as nodes, ThreadPoolExecutor(6) as pool:
+        for mode in ("standalone", "replicated", "cluster"):
+            with self.subTest(mode):
+                self.restart_under_load(mode)
+
+    def restart_under_load(self, mode: str) -> None:
+        with Nodes(3, f'partitions = 8\n[server]\nshards = 2\nredis_mode = "{mode}"') as nodes, ThreadPoolExecutor(6) as pool:
             nodes.kv("bucket", "create", "redis0", "--policy", "redis", "--slots")
             nodes.kv("bucket", "create", "redis1", "--policy", "redis", "--sharded")
             nodes.stop("n1")
