@@ -54,8 +54,9 @@ constexpr std::size_t kBytesForOthers = 1 << 20;
 // A script need not run when it is queued: it may wait in the core, and any later event may let it
 // go on. None waits longer than this.
 constexpr std::int64_t kScriptWaitsMs = 120'000;
-// In a write stall, RocksDB delays each commit longer than the last. After a commit that took this
-// long, threads that answer heartbeats stay out of the shard for as long as after a script.
+// When compaction falls behind, RocksDB delays commits more and more. After a commit that took this
+// long, brief turns stay out of the shard for as long as after a script, so that heartbeats and the
+// clients of other shards are still answered.
 constexpr std::int64_t kSlowCommitUs = 100'000;
 
 // Messages that nobody waits for leave at once when the last of their kind is this old; else they gather until then, or until
