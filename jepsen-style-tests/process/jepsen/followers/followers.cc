@@ -48,7 +48,7 @@ struct Followers::Follower {
   bool is_cluster_wide() const { return node == history::kClusterWatcher; }
   // With the next of its endpoints first.
   void connect() {
-    std::ranges::rotate(options.endpoints, options.endpoints.begin() + 1);
+    std::rotate(options.endpoints.begin(), options.endpoints.begin() + 1, options.endpoints.end());
     auto made = client::Client::create(options);
     if (!made.ok()) throw std::runtime_error(std::string(made.status().message()));
     client = *std::move(made);
