@@ -427,6 +427,8 @@ using Findings = std::map<std::string, std::string>;  // by row or line
 void expect_exactly(const Findings& found, const Names& known, const char* what) {
   for (const auto& [row, details] : found)
     EXPECT_TRUE(known.contains(row)) << row << " " << what << ":" << details;
+  // Sanitizer builds count no allocations, which are the only sign of some known costs.
+  if (bytes_allocated == 0) return;
   for (const std::string& row : known)
     EXPECT_TRUE(found.contains(row)) << row << " no longer " << what << ": remove its exception";
 }
