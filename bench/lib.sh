@@ -58,14 +58,19 @@ write_config() {
   printf '%s\n' "$bench_settings"
 }
 
-# await_format N: a new cluster votes on its disk format by itself, and the cost of a write depends on the format.
-await_format() {
-  local deadline=$((SECONDS + 30))
-  while "$kv" --endpoints "$(endpoints_of "$1")" cluster status -o json | jq -e '.voted_format < .format' >/dev/null; do
-    ((SECONDS < deadline)) || die "after 30 s the new cluster has not voted on its disk format"
+# await SECONDS COMMAND...: until it succeeds; fails when it does not in time.
+await() {
+  local deadline=$((SECONDS + $1))
+  shift
+  until "$@" >/dev/null 2>&1; do
+    ((SECONDS < deadline)) || return 1
     sleep 0.1
   done
 }
+
+# await_format N: a new cluster votes on its disk format by itself, and the cost of a write depends on the format.
+await_format() { await 30 has_voted_on_format "$1" || die "after 30 s the new cluster has not voted on its disk format"; }
+has_voted_on_format() { "$kv" --endpoints "$(endpoints_of "$1")" cluster status -o json | jq -e '.voted_format >= .format'; }
 
 # cluster_of N COMMAND ...: scripts/cluster on the one with N nodes, which each hold every key.
 cluster_of() {

@@ -31,16 +31,6 @@ note_commands() {
     '{work: "command", system: $name, ms: ($us / 20000)}' >>"$results"
 }
 
-# await SECONDS COMMAND...: until it succeeds; fails when it does not in time.
-await() {
-  local deadline=$((SECONDS + $1))
-  shift
-  until "$@" >/dev/null 2>&1; do
-    ((SECONDS < deadline)) || return 1
-    sleep 0.1
-  done
-}
-
 end_servers() {
   kill "${servers[@]}"
   wait "${servers[@]}" 2>/dev/null || true
