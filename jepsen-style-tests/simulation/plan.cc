@@ -453,7 +453,8 @@ BucketLayout redis_layout_of(std::uint64_t seed) {
 }
 
 std::uint32_t newest_format_of(std::uint64_t seed) {
-  return seed / 1000 % 4 == 2 ? kOrderFormat - 1 : kLatestFormat;
+  constexpr std::array kFormats{kLatestFormat, kLatestFormat - 1, kOrderFormat - 1, kLatestFormat};
+  return kFormats.at(seed / 1000 % kFormats.size());
 }
 
 Plan make_plan(std::uint64_t seed) {

@@ -187,7 +187,8 @@ constexpr std::array<std::string_view, 7> kWorkloads{
 BucketLayout redis_layout_of(std::uint64_t seed);
 
 // Returns the newest disk format with which the seed's cluster may begin. In a quarter of the seeds
-// that is the one before kOrderFormat, under which Redis data is replicated key by key.
+// that is the one before kOrderFormat, under which Redis data is replicated key by key. In another
+// quarter it is the one before the latest, from which a released cluster upgrades.
 std::uint32_t newest_format_of(std::uint64_t seed);
 
 // Steps of make_plan for the seeds with regions: the first before there are actions, the second after all others.

@@ -15,7 +15,7 @@
 namespace kv {
 
 // The latest disk format that this release knows (docs/design/disk-format.md#format-versions).
-constexpr std::uint32_t kLatestFormat = 3;
+constexpr std::uint32_t kLatestFormat = 4;
 constexpr std::uint32_t kRegionsFormat = 2;  // the first that has regions
 // The first format in which Redis commands are replicated whole and in order, under epochs.
 constexpr std::uint32_t kOrderFormat = 3;
@@ -23,6 +23,8 @@ constexpr std::uint32_t kOrderFormat = 3;
 constexpr std::uint32_t kMergeFormat = 3;
 // The first format that stores request ids in generations, including those of strict keys.
 constexpr std::uint32_t kRequestsFormat = 3;
+// The first format whose request records describe the attempt that made them (node/storage/attempt.h).
+constexpr std::uint32_t kAttemptsFormat = 4;
 
 // Versions of generation g lie above g times this. So what a lost region has decided meanwhile
 // never looks later than the recovery that gave it up.

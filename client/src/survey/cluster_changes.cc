@@ -240,11 +240,13 @@ Result<ClusterState> Client::upgrade_format(std::chrono::milliseconds timeout) {
   v1::ClusterChange request;
   request.set_upgrade(true);
   Result<ClusterState> state = change(*cluster_, request, timeout);
-  // A node of version 0.3.0 reports success once the cluster has format 2.
-  if (state.ok() && state->voted_format < 3)
-    state->warnings.emplace_back(
-        "the node that was asked runs an older release, which knows disk formats only up to 2. For "
-        "format 3, upgrade all nodes and repeat this command");
+  // An older node reports success once the cluster has the latest format that this node knows.
+  constexpr std::uint32_t kLatestKnownFormat = 4;
+  if (state.ok() && state->voted_format < kLatestKnownFormat)
+    state->warnings.push_back(absl::StrCat(
+        "the node that was asked runs an older release, which knows disk formats only up to ",
+        state->voted_format, ". For format ", kLatestKnownFormat,
+        ", upgrade all nodes and repeat this command"));
   // Only an older node finds this request invalid: to it, it is empty.
   if (state.ok() || state.failure().code != absl::StatusCode::kInvalidArgument) return state;
   return to_failure(absl::FailedPreconditionError(

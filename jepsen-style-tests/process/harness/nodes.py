@@ -17,7 +17,7 @@ import redis
 from manuals.pages_test import SOURCE, free_ports
 
 PATIENCE = 60  # seconds for what must happen
-LATEST_FORMAT = 3  # of data directories; a new cluster votes on it by itself
+LATEST_FORMAT = 4  # of data directories; a new cluster votes on it by itself
 PORTS = free_ports()
 PORT_KINDS = ("client", "peer", "redis", "metrics")
 

@@ -59,7 +59,7 @@ class FieldTtls(unittest.TestCase):
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(Nodes(settings="partitions = 4"))
         for node in cls.nodes.ids:
-            eventually(lambda at=node: json.loads(cls.nodes.kv("cluster", "status", "-o", "json", at=at).stdout)["voted_format"] == 3, "the vote")
+            eventually(lambda at=node: json.loads(cls.nodes.kv("cluster", "status", "-o", "json", at=at).stdout)["voted_format"] >= 3, "the vote")
 
     def database(self, number):
         return self.nodes.redis("n2", db=number, client_name="test@all")

@@ -60,7 +60,7 @@ class OldData : public testing::TestWithParam<Directory> {
 
   void upgrade_format() {
     cluster_.await_votes("n1");
-    EXPECT_EQ(cluster_.kv().json({"cluster", "upgrade"})["voted_format"], 3);
+    EXPECT_EQ(cluster_.kv().json({"cluster", "upgrade"})["voted_format"], 4);
   }
 
   std::string in(const std::string& bucket, const std::string& key) {
@@ -204,7 +204,7 @@ TEST_P(OldData, KeepsItsFormatUntilTheOperatorUpgradesIt) {
   upgrade_format();
   cluster_.stop("n1");
   cluster_.start("n1");
-  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 3);
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 4);
   EXPECT_EQ(difference(before, cluster_.held_by("n1")), "");
   EXPECT_EQ(cluster_.kv()({"--bucket", "counter", "incr", "visits", "4"}).code, 0);
   EXPECT_EQ(in("counter", "visits"), "10");

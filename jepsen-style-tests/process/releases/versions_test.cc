@@ -209,7 +209,7 @@ class Versions : public testing::TestWithParam<const char*> {
     cluster.replace_program(id, kvnode_binary());
     EXPECT_EQ(started.code, 1) << started;
     EXPECT_THAT(started.err + cluster.log(id),
-                HasSubstr(released_format() == 2 ? "has disk format 3"
+                HasSubstr(released_format() == 2 ? "has disk format 4"
                                                  : "not a data directory of this release"));
     EXPECT_TRUE(files_in(cluster.folder(id) + "/data") == before) << "it has been changed";
   }
@@ -309,12 +309,12 @@ TEST_P(VersionsBeforeFormat2, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
 
   for (const std::string id : {"n1", "n2"}) {
     const Json upgraded = cluster.at(id).json({"cluster", "upgrade"});
-    EXPECT_EQ(upgraded["format"], 3) << upgraded;
-    EXPECT_EQ(upgraded["voted_format"], 3);
+    EXPECT_EQ(upgraded["format"], 4) << upgraded;
+    EXPECT_EQ(upgraded["voted_format"], 4);
     EXPECT_EQ(upgraded["version"], 2) << "only the first changes anything";
   }
   cluster.await_votes();
-  for (const Node& node : cluster.nodes()) EXPECT_EQ(cluster.status_of(node.id)["disk_format"], 3);
+  for (const Node& node : cluster.nodes()) EXPECT_EQ(cluster.status_of(node.id)["disk_format"], 4);
   expect_directory_is_rejected(cluster, "n3");
 
   // With an empty directory it starts, but stays outside until it is upgraded.
@@ -324,20 +324,20 @@ TEST_P(VersionsBeforeFormat2, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
   EXPECT_TRUE(eventually([&] {
     return cluster.log("n1").find(
                "rejected a peer: n3 runs a release that does not know the cluster's disk format "
-               "3") != std::string::npos;
+               "4") != std::string::npos;
   }));
   EXPECT_EQ(cluster.at("n1")({"put", "k", "v", "--level", "all", "--timeout", "2s"}).code, 5);
   restart_as(cluster, "n3", kvnode_binary());
   cluster.await_votes();
   expect_equal(cluster);
-  EXPECT_EQ(cluster.status_of("n3")["disk_format"], 3);
+  EXPECT_EQ(cluster.status_of("n3")["disk_format"], 4);
 }
 
 TEST_P(Versions, ANewClusterVotesOnTheLatestDiskFormatByItself) {
   for (const std::size_t nodes : {1U, 3U}) {
     DirectCluster cluster({.nodes = nodes});
     const Json state = cluster.kv().json({"cluster", "status"});
-    EXPECT_EQ(state["voted_format"], 3);
+    EXPECT_EQ(state["voted_format"], 4);
     EXPECT_EQ(state["version"], nodes == 1 ? 1 : 2);
     expect_directory_is_rejected(cluster, "n1");
   }
@@ -349,7 +349,7 @@ TEST_P(Versions, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
   for (const Node& node : cluster.nodes()) cluster.wipe(node.id);
   for (const std::string id : {"n1", "n2"}) cluster.replace_program(id, kvnode_binary());
   for (const Node& node : cluster.nodes()) cluster.start(node.id);
-  EXPECT_EQ(cluster.status_of("n1")["disk_format"], 3);
+  EXPECT_EQ(cluster.status_of("n1")["disk_format"], 4);
   expected_ = make_records("mixed-", 100);
   ASSERT_TRUE(eventually([&] {
     return cluster.at("n3")({"import", "-", "--level", "all"}, to_tsv(expected_)).code == 0;
@@ -455,7 +455,7 @@ TEST_P(VersionsWithFormat2, Format3NeedsEveryNodeAndThenKeepsThisReleaseOut) {
   restart_as(cluster, "n3", kvnode_binary());
   cluster.await_votes();
   EXPECT_EQ(cluster.at("n3").json({"cluster", "status"})["voted_format"], 2);
-  ASSERT_EQ(cluster.at("n3").json({"cluster", "upgrade"})["voted_format"], 3);
+  ASSERT_EQ(cluster.at("n3").json({"cluster", "upgrade"})["voted_format"], 4);
   cluster.await_votes();
   run_transactions();
   repeat_requests();
@@ -513,7 +513,7 @@ TEST_P(VersionsWithSecurityBeforeFormat2, RedisDataStaysTheSameAcrossTheVoteAndC
   restart_all_as(cluster, kvnode_binary());
   const std::string field_ttl = "HSETEX hash EXAT 4000000000 FIELDS 1 f v";
   EXPECT_NE(replies("n1", field_ttl).find("kv cluster upgrade"), std::string::npos);
-  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 3);
+  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 4);
   cluster.await_votes();
   EXPECT_EQ(replies("n1", "EXISTS hash\n" + field_ttl), "0 1 ");
   expect_everywhere("HEXPIRETIME hash FIELDS 1 f", "4000000000 ");
@@ -632,7 +632,7 @@ TEST_P(VersionsWithSecurityBeforeFormat2, ChannelsAreRejectedUntilNoNodeCanIgnor
   EXPECT_THAT(cluster.at("n1")({"user", "ls"}).out, testing::Not(HasSubstr("ada")));
   restart_as(cluster, "n2", kvnode_binary());
   cluster.await_votes();
-  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 3);
+  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 4);
   EXPECT_THAT(cluster.at("n1")(add).err, HasSubstr("ok ada: read *, channel a:*"));
 }
 

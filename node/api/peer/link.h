@@ -27,7 +27,7 @@ class Setup;
 }
 
 // What this node speaks with peers, as it announces it. Nodes that announce nothing speak gRPC (node/api/grpc/legacy/).
-constexpr std::uint32_t kPeerProtocol = 7;
+constexpr std::uint32_t kPeerProtocol = 8;
 // From this one on nodes know that the cluster can change.
 constexpr std::uint32_t kTopologyProtocol = 3;
 // Likewise that all keys of a database may be in one partition (BucketLayout::kSingle).
@@ -40,7 +40,8 @@ constexpr std::uint32_t kLimitsProtocol = 6;
 
 // The latest disk format that a node of this protocol knows.
 constexpr std::uint32_t format_known_by(std::uint32_t protocol) {
-  return protocol >= 7 ? 3 : protocol == 6 ? 2 : 1;
+  if (protocol >= 8) return 4;
+  return protocol == 7 ? 3 : protocol == 6 ? 2 : 1;
 }
 
 struct PeerIdentity {
