@@ -98,7 +98,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The clock of {{ $labels.instance }} is {{ $value }} s off. Check NTP: beyond max_skew_ms the node orders no writes."
+          summary: "The clock of {{ $labels.instance }} is {{ $value }} s off. Check NTP: beyond max_skew_ms the node uses its peers' time, and orders no writes."
 
       - alert: DunlinPeerBehind
         expr: dunlin_peer_debt_dots{remote=""} > 100000 and dunlin_peer_alive == 1

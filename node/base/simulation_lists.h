@@ -77,6 +77,10 @@
   X(kForwardedOn, "a forwarded write that one replica refused was taken to the next")            \
   X(kSkewRefused, "a write was refused, for the clock was off")                                  \
   X(kSkewRemembered, "a clock was known to be off although nobody could tell any more")          \
+  X(kTimeCorrected, "a node used its peers' time instead of its own clock")                      \
+  X(kTimeInDoubt, "a node knew only two clocks, and they disagreed")                             \
+  X(kExpiryUnconfirmed, "an expired value was kept, because no peer confirmed the time")         \
+  X(kWriteAwaitsClocks, "a write that depends on a TTL met an unchecked clock")                  \
   X(kTimeSetBack, "a time of before the wall clock was set back was forgotten")                  \
   X(kSessionAskedAnother, "a replica lacked what a session had seen, and others were asked")     \
   X(kSessionWaited, "a read waited for replicas to get what its session had seen")               \
@@ -113,6 +117,7 @@
   X(kScrubCompared, "a range was compared with another replica's")                               \
   X(kScrubSkipped, "a range was left to the next pass: no clock was equal")                      \
   X(kScrubFound, "replicas with equal clocks held different objects")                            \
+  X(kScrubFoundErased, "a replica lacked a value whose expiry is far away")                      \
   X(kScrubMended, "a replica took what the others hold")                                         \
   X(kWatchFromLog, "a watcher that was behind read the log of changes by itself")                \
   X(kWatchCaughtUp, "a watcher that was behind caught up with the others")                       \
@@ -188,6 +193,7 @@
   X(kPrunedThoughUnread, "log entries go although a marker that they name could not be read")   \
   X(kScrubOnlyTells, "scrub tells of a difference and mends nothing")                           \
   X(kScrubBelievesOther, "scrub takes what another replica holds, whatever most of them do")    \
+  X(kScrubSkipsTtls, "scrub compares no value that has a TTL")                                  \
   X(kLogOwnOnly, "only a replica's own writes are logged")                                      \
   X(kLogUnbounded, "a log that outgrows its bound is not cut")                                  \
   X(kCutForgetsPerishable, "an entry that is cut forgets that its version is a marker")         \
@@ -277,6 +283,11 @@
   X(kSkewKeptForGood, "a clock that was off once counts as off until it comes back by itself")  \
   X(kSkewIgnoresRoundTrip, "a peer's clock counts as read when the answer arrived")             \
   X(kSkewedNotForwarded, "a node whose clock is off refuses instead of forwarding")             \
+  X(kTimeUncorrected, "a node acts on its own clock although it is outvoted")                   \
+  X(kLostClocksForgotten, "the clocks of lost peers outvote no jump")                           \
+  X(kDoubtIgnored, "of two clocks that disagree, a node believes its own")                      \
+  X(kUncheckedClockTrusted, "a node that has heard no clock yet acts on its own")               \
+  X(kErasedByOwnClock, "garbage collection erases by the machine's clock alone")                \
   X(kTimeKeptAhead, "a clock that was set back leaves the time of its writes ahead")            \
   X(kTimeNotMerged, "a write's time may be before that of other keys' writes that have come")   \
   X(kTimeAdopted, "another node's time is taken over however far ahead it is")                  \

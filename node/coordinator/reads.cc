@@ -713,7 +713,7 @@ void Reads::finish(Step& step, Iterator it) {
   std::sort(reply.replicas.begin(), reply.replicas.end());
   if (KV_PLANTED(kReplicaNamedTwice)) reply.replicas.back() = reply.replicas.front();
   if (pending.is_scan) {
-    if (!join_chunks(pending, step.now.wall, reply)) return await_catch_up(step, it);
+    if (!join_chunks(pending, step.tx.earliest(), reply)) return await_catch_up(step, it);
     // Any write that these replicas have processed may be the reason why a key is missing.
     if (pending.session.has_value())
       for (const Answer& answer : pending.answers) reply.session.join(answer.clock);
@@ -721,7 +721,7 @@ void Reads::finish(Step& step, Iterator it) {
     std::vector<ReplicaObject> objects = objects_of(pending);
     if (KV_PLANTED(kFirstAnswerWins) && !pending.session.has_value()) objects.resize(1);
     const Policy& policy = storage::policy_of(pending.key);
-    Joined joined = join_answers(objects, policy, step.now.wall);
+    Joined joined = join_answers(objects, policy, step.tx.earliest());
     if (!joined.agreed) KV_MARK(kReadDiffered);
     reply.agreed = joined.agreed;
     // An answer of a later version may have a disk format that no directory here is marked with.
@@ -733,7 +733,7 @@ void Reads::finish(Step& step, Iterator it) {
                       joined);
     if (pending.session.has_value())
       reply.session = needs_after_read(*pending.session, objects, joined, policy);
-    reply.items.push_back(to_read_item(pending.key, std::move(joined), policy, step.now.wall));
+    reply.items.push_back(to_read_item(pending.key, std::move(joined), policy, step.tx.earliest()));
   }
   step.effects.replies.push_back(std::move(reply));
   forget(it);

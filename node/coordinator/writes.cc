@@ -30,6 +30,16 @@ absl::Status check_counter_delete(const Replica& replica, const storage::View& v
       "apart; read it again, or delete it without a token");
 }
 
+// True if the write is decided by a value of which only this node's clock says that it has expired.
+bool turns_on_expiry(const Replica& replica, const Transaction& tx, const KeyWrite& write) {
+  if (write.condition == Condition::kAlways && !storage::policy_of(write.key).first_wins())
+    return false;
+  const auto object = replica.read(tx.view, write.key);
+  return object.ok() && std::ranges::any_of(object->versions, [&](const Version& version) {
+           return is_expired(version, tx.wall) && !is_expired(version, tx.expired_by());
+         });
+}
+
 // A node older than 0.4.0 names only the dots of its versions. That is all that a write needs to
 // replace them, and a put of a max or min can leave them in place. Conditions and counters need more.
 WriteAnswer with_state(WriteAnswer answer, const KeyWrite& write) {
@@ -243,6 +253,7 @@ void Writes::resume(Step& step, const Task& write, const storage::RequestRecord&
 void Writes::execute(Step& step, Task write) {
   const Replica& here = replicas_.at(write.partition);
   if (here.is_paused(write.key)) return await_installation(step, std::move(write));
+  if (step.tx.doubt.is_unchecked && await_clocks(step, write)) return;
   // A sole replica bootstraps only during a move. If it started from a backup, that move may have
   // ended long ago, and no other replica takes part in the write that could tell it so.
   if (!here.is_in_sync() && !here.is_corrupt() &&
@@ -334,25 +345,49 @@ void Writes::act_on_verdict(Step& step, Task write, const PreWriteQuery& query) 
   }
 }
 
-void Writes::catch_up(Step& step, Task write, NodeIndex peer) {
+bool Writes::postpone(Step& step, Task write, const std::string& why) {
   const Instant again = after_us(step.now.mono, kCatchUpUs);
-  if (write.deadline <= again)
-    return reject(step, write, absl::StatusCode::kUnavailable,
-                  absl::StrCat("the replica at ", peer_states_.ring.node_id(peer_states_.self),
-                               " lacks a write of the key that ", peer_states_.ring.node_id(peer),
-                               " has, and did not get it in time; try again"));
-  step.outbox.exchanges.emplace_back(write.partition, peer);
-  pre_writes_.add(router_.next_number(), {std::move(write), std::nullopt, again});
+  const bool has_time = again < write.deadline;
+  if (has_time)
+    pre_writes_.add(router_.next_number(), {std::move(write), std::nullopt, again});
+  else
+    reject(step, write, absl::StatusCode::kUnavailable, why);
+  return has_time;
+}
+
+void Writes::catch_up(Step& step, Task write, NodeIndex peer) {
+  const Partition partition = write.partition;
+  if (postpone(step, std::move(write),
+               absl::StrCat("the replica at ", peer_states_.ring.node_id(peer_states_.self),
+                            " lacks a write of the key that ", peer_states_.ring.node_id(peer),
+                            " has, and did not get it in time; try again")))
+    step.outbox.exchanges.emplace_back(partition, peer);
 }
 
 void Writes::await_installation(Step& step, Task write) {
-  const Instant again = after_us(step.now.mono, kCatchUpUs);
-  if (write.deadline <= again)
-    return reject(step, write, absl::StatusCode::kUnavailable,
-                  absl::StrCat(peer_states_.ring.node_id(peer_states_.self),
-                               " is installing the writes that it had missed; try again, with a "
-                               "longer timeout or at another node"));
-  pre_writes_.add(router_.next_number(), {std::move(write), std::nullopt, again});
+  postpone(step, std::move(write),
+           absl::StrCat(peer_states_.ring.node_id(peer_states_.self),
+                        " is installing the writes that it had missed; try again, with a "
+                        "longer timeout or at another node"));
+}
+
+// A connected peer's clock is known one round trip later. Without a peer, a TTL starts by this node's
+// clock, since ONE must be served; but no value is replaced only because that clock says it has expired.
+bool Writes::await_clocks(Step& step, Task& write) {
+  const bool has_peer = !peer_states_.connected_peers().empty();
+  const bool starts_ttl = write.ttl_ms > 0 && write.expires_ms == 0;
+  if (!(has_peer && starts_ttl) && !turns_on_expiry(replicas_.at(write.partition), step.tx, write))
+    return false;
+  KV_MARK(kWriteAwaitsClocks);
+  const std::string why = absl::StrCat(
+      peer_states_.ring.node_id(peer_states_.self),
+      " has not compared its clock with another node's since it started, and this write depends on "
+      "a TTL; try again, or at another node");
+  if (has_peer)
+    postpone(step, std::move(write), why);
+  else
+    reject(step, write, absl::StatusCode::kUnavailable, why);
+  return true;
 }
 
 void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {

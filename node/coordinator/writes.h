@@ -162,6 +162,10 @@ class Writes {
   void catch_up(Step& step, Task write, NodeIndex peer);
   // Executes the write again after a short time, because a repair has paused its key.
   void await_installation(Step& step, Task write);
+  // For a node whose clock no peer has checked. Returns true if it has postponed or rejected the write.
+  bool await_clocks(Step& step, Task& write);
+  // Executes the write again in a moment. Returns false if it has no time left, and is rejected with `why`.
+  bool postpone(Step& step, Task write, const std::string& why);
   // Applies the retraction to the journal here, and sends it to the other replicas.
   void retract(Step& step, Partition partition, Retraction retraction);
 

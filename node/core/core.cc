@@ -169,11 +169,14 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   return committed.ok() ? engine_.sync() : committed;
 }
 
-Step Core::step_at(Now now) {
+Step Core::step_at(Now machine) {
+  const auto [now, doubt] = peer_states_.clocks.verdict().correct(machine);
   const bool begins = std::exchange(is_flushed_, false);
   if (begins) effects_.clear();
   if (begins) replies_seen_ = 0;
-  Step step{now, {storage::View(engine_, effects_.batch), effects_.batch, now.wall}, effects_};
+  Step step{now,
+            {storage::View(engine_, effects_.batch), effects_.batch, now.wall, doubt, WallMs{}},
+            effects_};
   if (begins && next_ring_ != nullptr) adopt_next_ring(step);
   return step;
 }
@@ -246,7 +249,7 @@ void Core::handle(Step& step, PeerDown& event) {
   deliver_held(step, event.peer);
   peer_states_.up[event.peer.value] = false;
   peer_states_.clocks.lose(event.peer, step.now);
-  peer_states_.acquit_if_too_few();
+  peer_states_.follow_members(step.now);
   fence_.on_peer_down(event.peer);
   sender_->on_peer_down(event.peer);
   timelines_->on_connection_changed(event.peer);
@@ -518,7 +521,7 @@ void Core::adopt_next_ring(Step& step) {
   const Ring before(ring_);
   ring_.take(*next);
   peer_states_.up.resize(ring_.nodes().size());
-  peer_states_.acquit_if_too_few();
+  peer_states_.follow_members(step.now);
   const LocalReplicas::Changes changes = local_.follow_ring(before, step.effects.batch);
   forget(changes.released);
   for (const Partition partition : changes.created) syncs_.mark_unsynced(partition);
@@ -627,6 +630,8 @@ bool Core::maintain(Step& step) {
   if (maintenance_.next_turn() <= step.now.mono) {
     local_.keyspace_events().wants_expired = commands_.has_listeners();
     const std::size_t changes = step.tx.batch.changes().size() + local_.events().logged;
+    step.tx.confirmed = peer_states_.clocks.confirmed(step.now);
+    if (KV_PLANTED(kErasedByOwnClock)) step.tx.confirmed = step.tx.wall = step.now.machine;
     maintenance_.run_turn(step, changes, client_events_ > 0);
     push_writes(step);
     commands_.publish_expired(step, std::exchange(local_.keyspace_events().expired, {}));
@@ -637,6 +642,7 @@ bool Core::maintain(Step& step) {
   replication_->maintain(step);
   peer_debts_.update(replicas_, step.now.mono);
   strict_.maintain(step.now.mono);
+  peer_states_.clocks.review(step.now);
   log_clock_skew(step);  // The clock may be set while no heartbeat arrives.
   next_maintenance_ = after_ms(step.now.mono, options_.maintenance_interval_ms);
   if (KV_PLANTED(kSpins)) next_maintenance_ = step.now.mono;
@@ -644,12 +650,23 @@ bool Core::maintain(Step& step) {
 }
 
 void Core::log_clock_skew(Step& step) {
-  const bool off = peer_states_.clocks.is_off(step.now);
-  if (std::exchange(logged_as_skewed_, off) == off || options_.shard != 0) return;
-  step.effects.warnings.push_back(
-      off ? absl::StrCat(peer_states_.clock_off(step.now),
-                         ": it orders no writes until its clock is set")
-          : "the wall clock agrees with the majority's again: writes are ordered here again");
+  if (options_.shard != 0) return;
+  const Skew skew = skew_at(step.now);
+  if (std::exchange(logged_skew_, skew) == skew) return;
+  if (skew == Skew::kNone)
+    step.effects.warnings.emplace_back(
+        "the wall clock agrees with the majority's again: writes are ordered here again");
+  else
+    step.effects.warnings.push_back(absl::StrCat(
+        peer_states_.clock_off(step.now),
+        skew == Skew::kOff ? ": it orders no writes until its clock is set, and uses their time"
+                           : ": it uses their time until its clock is set"));
+}
+
+Core::Skew Core::skew_at(Now now) const {
+  if (peer_states_.clocks.is_off(now)) return Skew::kOff;
+  const bool is_corrected = peer_states_.clocks.verdict().correct(now).now.wall != now.machine;
+  return is_corrected ? Skew::kCorrected : Skew::kNone;
 }
 
 void Core::discard_corrupt(Step& step) {
@@ -707,7 +724,7 @@ CoreStatus Core::status(Now now) const {
   status.strict = strict_.counters();
   status.pending_requests =
       writes_.pending() + reads_.pending() + commands_.pending() + strict_.pending();
-  status.skewed = peer_states_.clocks.is_off(now);
+  status.skewed = skew_at(now) != Skew::kNone;
   status.clock_skew_ms = peer_states_.clocks.skew_ms(now);
   status.staged_repair_bytes = replication_->staged_bytes();
   status.anti_entropy = replication_->counters();
@@ -716,7 +733,8 @@ CoreStatus Core::status(Now now) const {
 
 MaintenanceBacklog Core::maintenance_backlog(Now now) const {
   const storage::WriteBatch none;
-  return maintenance_.backlog(storage::View(engine_, none), now.wall);
+  return maintenance_.backlog(storage::View(engine_, none),
+                              peer_states_.clocks.verdict().correct(now).earliest());
 }
 
 ResourceUse Core::resource_use() const {

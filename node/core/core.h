@@ -96,6 +96,10 @@ class Core {
   bool is_changing_ring() const { return membership_.has_value() && membership_->is_changing(); }
   // Returns true if this node's wall clock is too far from the majority's to order writes.
   bool is_skewed(Now now) const { return peer_states_.clocks.is_off(now); }
+  // Returns what the core knows of the peers' clocks. A core that replaces this one in a running node
+  // must take it over.
+  SkewGuard& clocks() { return peer_states_.clocks; }
+  const ClockVerdict& clock_verdict() const { return peer_states_.clocks.verdict(); }
   // Returns the key cache, which the node shrinks to stay within its memory budget.
   KeyCache& key_cache() { return local_.key_cache(); }
   // Returns the router's record of its last pub/sub messages. A core that replaces this one in a
@@ -116,10 +120,14 @@ class Core {
   std::uint64_t expired_keys() const { return local_.keyspace_events().expired_keys; }
 
  private:
+  // kCorrected: only remembered clocks outvote this node's, so it still orders writes.
+  enum class Skew : std::uint8_t { kNone, kCorrected, kOff };
+
   // Connects the timelines to the components that a change of timeline affects.
   std::unique_ptr<Timelines> make_timelines();
-  // Returns the context for one step, and starts a new group if the last one was flushed.
-  Step step_at(Now now);
+  // Returns the context for one step, and starts a new group if the last one was flushed. This is the
+  // one place where a wrong wall clock is corrected for all parts of the core.
+  Step step_at(Now machine);
 
   // ---- One handler for each kind of event ----
 
@@ -187,6 +195,7 @@ class Core {
   bool maintain(Step& step);
   // Warns when the wall clock has become skewed, or right again.
   void log_clock_skew(Step& step);
+  Skew skew_at(Now now) const;
   // Discards the corrupt replicas that peers can restore, and starts to rebuild them.
   void discard_corrupt(Step& step);
   // Adds the records of changed replicas to the batch, and asks for a sync if one is due.
@@ -234,7 +243,7 @@ class Core {
   std::uint64_t client_events_ = 0;  // The events caused by clients since the last periodic checks.
   Instant next_maintenance_ = kNever;  // When the periodic checks are due.
   Instant next_replication_tick_;
-  bool logged_as_skewed_ = false;
+  Skew logged_skew_ = Skew::kNone;
 };
 
 }  // namespace kv

@@ -59,7 +59,7 @@ class PruneLogTask final : public MaintenanceTask {
   std::string_view name() const override { return "prune_log"; }
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
-    return prune_log(replica, step.tx, step.now.wall, budget.entries);
+    return prune_log(replica, step.tx, step.tx.expired_by(), budget.entries);
   }
 
   std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
@@ -148,7 +148,7 @@ class DueVersionsTask final : public MaintenanceTask {
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
     if (!strict_.can_expire_more()) return 0;
-    return drop_due(replica, step.tx, step.now.wall, budget.entries,
+    return drop_due(replica, step.tx, step.tx.expired_by(), budget.entries,
                     agreed_time(peer_states_, replica, step.now));
   }
 
@@ -171,14 +171,14 @@ class ExpiredKeysTask final : public MaintenanceTask {
   std::string_view name() const override { return "expired_keys"; }
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
-    if (peer_states_.clocks.is_off(step.now) || !may_write_deletes(peer_states_, replica)) return 0;
+    if (step.tx.doubt.is_unchecked || !may_write_deletes(peer_states_, replica)) return 0;
     std::optional<ExpiryGrace> grace;
     if (options_.expiry_grace_ms > 0)
       if (const auto agreed = agreed_time(peer_states_, replica, step.now))
         grace = {WallMs{agreed->ms - options_.expiry_grace_ms},
                  Quorum(peer_states_.ring, replica.partition(), Level::kQuorum), peer_states_.self};
     // A command that runs in several turns still sees the keys that were alive at its start.
-    const WallMs in_use_since = key_locks_.oldest_time(replica.partition(), step.now.wall);
+    const WallMs in_use_since = key_locks_.oldest_time(replica.partition(), step.tx.earliest());
     auto done =
         keyspace_of(replica).delete_expired(step.tx, hlc_, in_use_since, budget.entries, grace);
     push_gc_deltas(step, replica);
@@ -275,7 +275,7 @@ class RequestIdsTask final : public MaintenanceTask {
   std::string_view name() const override { return "request_ids"; }
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
-    if (replica.requests().size() == 0) return 0;
+    if (must_wait_for_clocks(step) || replica.requests().size() == 0) return 0;
     RequestClocks clocks{step.now.wall};
     if (const auto time = strict::majority_time(peer_states_, replica.partition(), step.now))
       clocks.majority = RequestClocks::Bounds{time->earliest, time->latest};
@@ -287,8 +287,17 @@ class RequestIdsTask final : public MaintenanceTask {
   }
 
  private:
+  // A clock that is in doubt forgets no ids, until the doubt has lasted for a whole window by the monotonic
+  // clock. All earlier ids are over by then, and waiting longer would fill the index.
+  bool must_wait_for_clocks(const Step& step) {
+    in_doubt_since_ = step.tx.doubt.any() ? std::min(in_doubt_since_, step.now.mono) : kNever;
+    return step.tx.doubt.any() &&
+           step.now.mono < after_ms(in_doubt_since_, options_.requests.window_ms);
+  }
+
   const CoreOptions& options_;
   const PeerStates& peer_states_;
+  Instant in_doubt_since_ = kNever;
 };
 
 // Removes from stored contexts the dots that the replica clock covers.

@@ -25,12 +25,14 @@ const Checkpoint::Replica* Checkpoint::find(Partition partition, Actor actor) co
   return it != replicas.end() && it->second.actor == actor ? &it->second : nullptr;
 }
 
-void Checkpoints::take(absl::FunctionRef<WallMs()> read_wall, bool with_expiry) {
+void Checkpoints::take(absl::FunctionRef<CorrectedTime()> read_time, bool with_expiry) {
   Checkpoint taken{.before = engine_.position()};
-  const WallMs wall = read_wall();  // after the position
-  // What has expired by a clock that was ahead stays expired when the clock is corrected.
-  highest_wall_ = std::max(highest_wall_, wall);
-  taken.wall = highest_wall_;
+  const CorrectedTime time = read_time();  // after the position
+  const WallMs wall = time.earliest();
+  // What has expired by a clock that was ahead stays expired when the clock is corrected. Nothing
+  // expires in the log by a clock that no peer has checked.
+  taken.wall = std::max(highest_wall_, wall);
+  if (!time.doubt.is_unchecked) highest_wall_ = taken.wall;
   read_replicas(taken);
   for (auto& [partition, replica] : taken.replicas) {
     if (const auto* last = all_.empty() ? nullptr : all_.back().find(partition, replica.actor))
@@ -39,7 +41,7 @@ void Checkpoints::take(absl::FunctionRef<WallMs()> read_wall, bool with_expiry) 
   }
   taken.after = engine_.position();
   if (!all_.empty() && all_.back().before == taken.after) {  // nothing was committed since
-    taken.wall = all_.back().wall;
+    taken.wall = std::min(taken.wall, all_.back().wall);
     all_.pop_back();
   }
   all_.push_back(std::move(taken));

@@ -10,6 +10,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "node/feed/cursor.h"
+#include "node/membership/clock_verdict.h"
 #include "node/storage/engine.h"
 #include "node/storage/record_codec.h"
 
@@ -41,7 +42,7 @@ class Checkpoints {
   explicit Checkpoints(const storage::Engine& engine) : engine_(engine) {}
 
   // `with_expiry` costs a seek for each partition; only the watchers of this node need it.
-  void take(absl::FunctionRef<WallMs()> read_wall, bool with_expiry);
+  void take(absl::FunctionRef<CorrectedTime()> read_time, bool with_expiry);
 
   // The results may be null, and live until take().
   const Checkpoint* latest() const { return all_.empty() ? nullptr : &all_.back(); }

@@ -75,7 +75,7 @@ TEST_F(FeedTest, CheckpointsAreBoundedAndReachFarBack) {
   Checkpoints checkpoints(disk_.engine());
   const std::uint64_t first = disk_.engine().position();
   for (int i = 0; i < 1000; ++i) {
-    checkpoints.take([] { return WallMs{1000}; }, true);
+    checkpoints.take([] { return CorrectedTime{{{}, WallMs{1000}}, {}}; }, true);
     disk_.put("k", "v");
   }
   EXPECT_EQ(checkpoints.size(), Checkpoints::kMaxCount);

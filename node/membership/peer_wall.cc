@@ -20,7 +20,7 @@ std::int64_t plausible_us(WallMs wall) {
 }  // namespace
 
 WallBounds own_wall(Now now) {
-  const std::int64_t low_us = plausible_us(now.wall) - now.mono.us;
+  const std::int64_t low_us = plausible_us(now.machine) - now.mono.us;
   return {low_us, low_us + kTickUs - 1};
 }
 

@@ -29,7 +29,7 @@ struct WallBounds {
   bool operator==(const WallBounds&) const = default;
 };
 
-WallBounds own_wall(Now now);
+WallBounds own_wall(Now now);  // of the machine's clock, uncorrected
 
 // The clock minus our own, rounded to milliseconds.
 std::int64_t offset_ms(const WallBounds& wall, Now now);

@@ -1,7 +1,7 @@
-// Whether this node's wall clock is fit to order writes: it is not while it is off from the majority of the nodes that this one
-// hears, itself included, by more than a limit.
+// Compares this node's wall clock with its peers', and answers three questions: which time to act on (verdict), which time has
+// certainly passed (confirmed), and whether this node should leave the ordering of writes to others (is_off).
 //
-// How: each peer's clock is known within bounds (peer_wall.h). This node is *outvoted* when more than half of the clocks are
+// It should while its clock is off from the majority of the nodes that it hears, itself included, by more than a limit. Each peer's clock is known within bounds (peer_wall.h). This node is *outvoted* when more than half of the clocks are
 // beyond the limit for certain, all on the same side: then the median is. What is not certain condemns nobody.
 // Once outvoted, a node stays so until a majority says otherwise or its own clock comes to the time that condemned it; so
 // neither a lost connection nor a slow one gives a wrong clock leave to go on, and setting the clock is enough, at once.
@@ -17,8 +17,10 @@
 #include <optional>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "node/base/flat_map.h"
 #include "node/base/types.h"
+#include "node/membership/clock_verdict.h"
 #include "node/membership/peer_wall.h"
 
 namespace kv {
@@ -31,6 +33,18 @@ class SkewGuard {
   void lose(NodeIndex peer, Now now);  // it is not heard any more
   // There are too few nodes for a majority now, which alone could say that the clock is well again.
   void acquit() { condemned_by_us_.reset(); }
+  // Forgets the remembered clocks of nodes that have left. Until the first call there are no peers.
+  void set_members(bool has_peers, absl::FunctionRef<bool(NodeIndex)> is_member, Now now);
+  // Renews the verdict, since remembered clocks become less certain with age. Call it periodically.
+  void review(Now now);
+
+  // Judges by the connected peers. If fewer than two are heard, the last clocks of lost peers count too.
+  const ClockVerdict& verdict() const { return verdict_; }
+
+  // Returns a time that recent heartbeats show to have passed, within the limit: a majority of the
+  // connected clocks has reached it, and at least one of them is a peer's. Remembered clocks do not
+  // count, because they advance with this machine's monotonic clock. Returns 0 if no peer is heard.
+  WallMs confirmed(Now now) const;
 
   // Whether this node's clock is too far off to order writes.
   bool is_off(Now now) const;
@@ -44,21 +58,30 @@ class SkewGuard {
   WallMs wall_at(NodeIndex peer, Instant when, Now now) const;
 
   // This node's wall clock minus the median of those that it hears and its own; while it hears nobody, minus the time of the
-  // majority that condemned it, or 0.
+  // majority that condemned or outvoted it, or 0.
   std::int64_t skew_ms(Now now) const;
 
   std::int64_t limit_ms() const { return limit_us_ / 1000; }
 
  private:
+  struct Reading {
+    WallBounds wall;
+    Instant at;  // When the last heartbeat came.
+  };
+
   bool hears_enough() const { return heard_.size() >= 2; }
   // By those that are heard but `peer`, if it is one of them, and by `another`.
   bool is_outvoted(const WallBounds& wall, const NodeIndex* peer, const WallBounds* another) const;
   bool is_cleared(Now now) const;
   bool has_come_back(const WallBounds& own) const;  // precondition: condemned
   void settle(Now now);
+  void forget_refuted(const WallBounds& witness, Now now);
 
   std::int64_t limit_us_;
-  FlatMap<NodeIndex, WallBounds> heard_;
+  bool has_peers_ = false;
+  FlatMap<NodeIndex, Reading> heard_;
+  FlatMap<NodeIndex, Reading> lost_;
+  ClockVerdict verdict_;
   // The time of the majority that outvoted this node last, as WallBounds has it; empty while nothing is held against it.
   std::optional<std::int64_t> condemned_by_us_;
 };

@@ -370,6 +370,8 @@ struct ScrubRequest {
   std::string last;  // empty: to the end of the partition
   std::uint64_t clock = 0;
   std::uint64_t objects = 0;  // see Replica::read_lasting
+  WallMs
+      horizon{};  // Values that expire after this time are compared too. 0: none that expires is.
   bool operator==(const ScrubRequest&) const = default;
 };
 

@@ -330,6 +330,7 @@ void encode(const ScrubRequest& request, Record& out) {
   record->set_last(request.last);
   record->set_clock(request.clock);
   record->set_objects(request.objects);
+  record->set_horizon_ms(request.horizon.ms);
 }
 
 void encode(const ScrubReply& reply, Record& out) {
@@ -757,7 +758,8 @@ SyncPage decode(Reader& in, const Record::SyncPage& record) {
 }
 
 ScrubRequest decode(Reader&, const Record::ScrubRequest& record) {
-  return {record.request(), record.after(), record.last(), record.clock(), record.objects()};
+  return {record.request(), record.after(),   record.last(),
+          record.clock(),   record.objects(), WallMs{record.horizon_ms()}};
 }
 
 ScrubReply decode(Reader& in, const Record::ScrubReply& record) {

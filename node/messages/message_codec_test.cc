@@ -247,8 +247,12 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 34:
       return Retraction{any_key(), any_dot(), any_hlc(), any_clock()};
     case 14:
-      return ScrubRequest{up_to(9), any_bytes(), any_bytes(), *rc::gen::arbitrary<std::uint64_t>(),
-                          *rc::gen::arbitrary<std::uint64_t>()};
+      return ScrubRequest{up_to(9),
+                          any_bytes(),
+                          any_bytes(),
+                          *rc::gen::arbitrary<std::uint64_t>(),
+                          *rc::gen::arbitrary<std::uint64_t>(),
+                          WallMs{*rc::gen::arbitrary<std::int64_t>()}};
     case 15:
       return ScrubReply{up_to(9), static_cast<ScrubVerdict>(1 + up_to(2)), any_items(),
                         any_bytes()};

@@ -62,7 +62,7 @@ void Conflicts::note(Transaction& tx, const std::string& key, const std::vector<
     if (version.value == winner.value && version.dot != winner.dot &&
         by_winner_.size() < 2 * kMaxConflicts)
       by_winner_.emplace(winner.dot, version.dot);
-    if (version.value == winner.value || is_expired(version, tx.wall)) continue;
+    if (version.value == winner.value || is_expired(version, tx.expired_by())) continue;
     if (noted_.contains(version.dot)) continue;
     storage::Conflict conflict{key, version, 0, winner.dot, winner.hlc};
     const auto is_retracted_by = [&](const Retraction& each) { return explains(each, conflict); };
@@ -73,8 +73,8 @@ void Conflicts::note(Transaction& tx, const std::string& key, const std::vector<
       conflict.lost = {version.dot, version.hlc, std::nullopt, {}};
     }
     std::string record = storage::encode_conflict(conflict);
-    add(tx.wall, version.dot, record.size(), winner.dot);
-    tx.batch.put(Family::kMeta, storage::conflict_key(partition_, tx.wall, version.dot),
+    add(tx.latest(), version.dot, record.size(), winner.dot);
+    tx.batch.put(Family::kMeta, storage::conflict_key(partition_, tx.latest(), version.dot),
                  std::move(record));
   }
 }
@@ -158,7 +158,7 @@ void Conflicts::trim(Transaction& tx, std::size_t limit) {
   if (KV_PLANTED(kConflictsUntrimmed)) return;
   while (!by_time_.empty() && limit-- > 0) {
     const auto [at, lost] = *by_time_.begin();
-    const bool is_old = at.ms + kMaxConflictAgeMs <= tx.wall.ms;
+    const bool is_old = at.ms + kMaxConflictAgeMs <= std::min(tx.wall, tx.confirmed).ms;
     if (!is_old && noted_.size() <= kMaxConflicts && bytes_ <= kMaxConflictBytes) return;
     KV_MARK(kConflictTrimmed);
     erase(tx, lost);

@@ -19,7 +19,8 @@ constexpr std::size_t kBytesAsAnEntry = 4096;
 // The shortest wait before an expired value that cannot be emptied yet is checked again.
 constexpr std::int64_t kSoonestAgainToEmptyMs = 250;
 
-// The shortest and the longest wait between two attempts to delete an expired strict key.
+// The shortest and the longest wait between two attempts to remove an expired value, if that needs
+// other nodes.
 constexpr std::int64_t kSoonestAgainMs = 3'000;
 constexpr std::int64_t kLatestAgainMs = 30'000;
 
@@ -50,12 +51,16 @@ Clock dots_of_run(const Clock::Run& run) {
   return dots;
 }
 
+// Returns when to look again at an expired version that other nodes keep from being removed.
+WallMs next_attempt(const Version& version, WallMs now) {
+  return WallMs{now.ms + std::clamp(now.ms - version.expires.ms, kSoonestAgainMs, kLatestAgainMs)};
+}
+
 // Reports an expired strict key. Its delete may find no majority, so it is retried with backoff.
 void ask_to_expire(Replica& replica, storage::WriteBatch& batch, const std::string& key,
                    const Version& version, WallMs now) {
   const std::int64_t late_ms = now.ms - version.expires.ms;
-  replica.due_index().add(batch, key,
-                          WallMs{now.ms + std::clamp(late_ms, kSoonestAgainMs, kLatestAgainMs)});
+  replica.due_index().add(batch, key, next_attempt(version, now));
   if (replica.events() != nullptr)
     replica.events()->to_expire.push_back({replica.partition(), key, version.expires,
                                            late_ms >= kSoonestAgainMs, version.value->size()});
@@ -84,6 +89,11 @@ void drop_perished(Replica& replica, Transaction& tx, WallMs wall, const std::st
     if (*at > wall) {
       if (!expires) KV_MARK(kMarkerAhead);
       replica.due_index().add(tx.batch, key, *at);
+      return false;
+    }
+    if (version.expires > std::max(tx.confirmed, kEmptiedTime)) {
+      KV_MARK(kExpiryUnconfirmed);
+      replica.due_index().add(tx.batch, key, next_attempt(version, wall));
       return false;
     }
     if (expires) KV_MARK(kExpiredDropped);

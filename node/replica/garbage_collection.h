@@ -4,6 +4,9 @@
 // Each job handles about `limit` entries in one call. Those that return a number return the work
 // done, in entries; less than `limit` means that nothing more can be done now. After a failed read
 // the remaining work is left for the next call.
+//
+// An expired value is dropped only once Transaction::confirmed has passed its expiry too. Readers take
+// its absence for a delete, so one fast clock could otherwise erase it everywhere.
 #pragma once
 
 #include <cstddef>

@@ -18,8 +18,12 @@ std::vector<NodeIndex> PeerStates::connected_peers() const {
   return peers;
 }
 
-void PeerStates::acquit_if_too_few() {
-  if (!has_first_members(ring.topology()) && ring.topology().members.size() < 3) clocks.acquit();
+void PeerStates::follow_members(Now now) {
+  const std::size_t members = ring.topology().members.size();
+  if (!has_first_members(ring.topology()) && members < 3) clocks.acquit();
+  clocks.set_members(
+      members > (ring.is_member(self) ? 1U : 0U),
+      [this](NodeIndex node) { return ring.is_member(node); }, now);
 }
 
 std::vector<NodeIndex> PeerStates::reachable(Partition partition) const {

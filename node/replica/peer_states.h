@@ -25,6 +25,7 @@ struct PeerStates {
   PeerStates(const Ring& the_ring, NodeIndex me, std::int64_t max_clock_skew_ms)
       : ring(the_ring), self(me), up(the_ring.nodes().size(), false), clocks(max_clock_skew_ms) {
     up[me.value] = true;
+    follow_members({});
   }
 
   // True if the node is connected and a member. A node that has left or was given up is never up, not
@@ -47,8 +48,9 @@ struct PeerStates {
   // Returns all other nodes that are up.
   std::vector<NodeIndex> connected_peers() const;
 
-  // Forgets that this node's clock was outvoted, if too few members are left to vote again.
-  void acquit_if_too_few();
+  // Tells `clocks` who the members are. It forgets that this node's clock was outvoted, if too few are
+  // left to vote again.
+  void follow_members(Now now);
 
   // Returns the partition's replicas that are up: this node first, then in order of preference.
   std::vector<NodeIndex> reachable(Partition partition) const;

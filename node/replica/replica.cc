@@ -435,19 +435,21 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   const std::string& key = delta.key;
   const std::optional<Token>& token = write.token;
   const WallMs wall = tx.wall;
+  const WallMs expired_by = tx.expired_by();
   const auto object = read(tx.view, key);
   if (!object.ok()) return object.status();
   absl::Status ready = conflicts_.ready(tx.view);
   if (ready.ok() && write.request.has_value()) ready = requests_.ready(tx.view);
   if (!ready.ok()) return record_if_corrupt(ready);
   const Object& current = observed != nullptr ? observed->object : *object;
-  const bool has_expired = std::any_of(current.versions.begin(), current.versions.end(),
-                                       [&](const Version& each) { return is_expired(each, wall); });
+  const bool has_expired =
+      std::any_of(current.versions.begin(), current.versions.end(),
+                  [&](const Version& each) { return is_expired(each, expired_by); });
   const WriteRules rules =
       owner_ != nullptr ? owner_->rules_for(key, write, *object) : WriteRules{};
   const Clock& spared = rules.spared;
   const bool is_part = has_expired || !spared.empty();
-  Object part = is_part ? unexpired(current, wall) : Object{};
+  Object part = is_part ? unexpired(current, expired_by) : Object{};
   std::erase_if(part.versions, [&](const Version& each) { return spared.contains(each.dot); });
   const Object& seen_by_client = is_part ? part : current;
   const Policy& policy = storage::policy_of(key);
@@ -474,7 +476,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   if (observed != nullptr) change->context.join(observed->superseded);
   delta.context = spared.empty() ? std::move(change->context) : change->context.minus(spared);
   for (const Version& version : current.versions)
-    if (is_expired(version, wall)) delta.context.add(version.dot);
+    if (is_expired(version, expired_by)) delta.context.add(version.dot);
   delta.context.add(dot);
   delta.version = {dot, hlc.tick(wall, seen), std::move(change->value), change->expires};
   delta.version.until = write.until;
@@ -482,8 +484,8 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   delta.version.preference = write.preference;
   delta.request = write.request;
   if (write.expires_ms != 0 || write.ttl_ms > 0) {
-    const std::int64_t at =
-        write.expires_ms != 0 ? std::max(write.expires_ms, wall.ms + 1) : wall.ms + write.ttl_ms;
+    const std::int64_t at = write.expires_ms != 0 ? std::max(write.expires_ms, expired_by.ms + 1)
+                                                  : tx.latest().ms + write.ttl_ms;
     delta.version.expires = WallMs{std::clamp<std::int64_t>(at, kResetTime.ms + 1, kMaxExpiresMs)};
   }
 
@@ -549,11 +551,11 @@ absl::Status Replica::vote(Transaction& tx, const std::string& key, const Object
 }
 
 absl::Status Replica::mend(Transaction& tx, const std::string& key,
-                           const std::vector<Version>& lasting) {
+                           const std::vector<Version>& lasting, WallMs horizon) {
   auto object = read_uncached(tx.view, key);
   if (!object.ok()) return object.status();
   const Object before = *object;
-  std::erase_if(object->versions, is_lasting);
+  std::erase_if(object->versions, [&](const Version& each) { return outlasts(each, horizon); });
   object->versions.insert(object->versions.end(), lasting.begin(), lasting.end());
   sort_by_dot(object->versions);
   storage::policy_of(key).resolve(object->versions);

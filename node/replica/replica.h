@@ -163,9 +163,10 @@ class Replica {
   absl::Status vote(Transaction& tx, const std::string& key, const Object& held,
                     const Version& version);
 
-  // Replaces the key's lasting versions (scrub.h) by `lasting`, and tells watchers. It issues no
-  // dot, because the clocks were right.
-  absl::Status mend(Transaction& tx, const std::string& key, const std::vector<Version>& lasting);
+  // Replaces the key's versions that outlast `horizon` (scrub.h) by `lasting`, and tells watchers. It
+  // issues no dot, because the replica clocks were right.
+  absl::Status mend(Transaction& tx, const std::string& key, const std::vector<Version>& lasting,
+                    WallMs horizon);
 
   // Replaces the stored object `before` by `after` on this replica only. It issues no dot and tells
   // no watcher, so the change must make no difference to readers.

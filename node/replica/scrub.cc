@@ -1,6 +1,5 @@
 #include "node/replica/scrub.h"
 
-#include <functional>
 #include <limits>
 
 #include "node/base/hash.h"
@@ -10,7 +9,7 @@ namespace kv {
 
 absl::StatusOr<LastingRange> read_lasting(const Replica& replica, const storage::View& view,
                                           const std::string& after, const std::string& last,
-                                          std::size_t max_bytes) {
+                                          std::size_t max_bytes, WallMs horizon) {
   LastingRange range;
   const absl::Status status = replica.read_range(
       view, storage::next_key(after), last.empty() ? "" : storage::next_key(last),
@@ -22,7 +21,8 @@ absl::StatusOr<LastingRange> read_lasting(const Replica& replica, const storage:
     range.bytes += item.key.size();
     for (const Version& version : item.object.versions)
       range.bytes += version.value.has_value() ? version.value->size() : 0;
-    std::erase_if(item.object.versions, std::not_fn(is_lasting));
+    std::erase_if(item.object.versions,
+                  [&](const Version& version) { return !outlasts(version, horizon); });
     item.object.voted = {};  // Votes differ between replicas.
     if (item.object.versions.empty()) continue;
     const std::string object = storage::encode_object({item.object.versions, {}});

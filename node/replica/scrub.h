@@ -11,12 +11,18 @@
 
 namespace kv {
 
-// True unless the version is a tombstone or expires. Only such *lasting* versions are compared,
-// because one replica may drop the others earlier than another.
+// True unless the version is a tombstone or expires.
 inline bool is_lasting(const Version& version) { return !drop_time(version).has_value(); }
 
+// True if the version lasts, or is a value that expires after `horizon`. Only such versions are compared,
+// because one replica may drop the others earlier than another. A horizon of 0 admits no expiring value.
+inline bool outlasts(const Version& version, WallMs horizon) {
+  return is_lasting(version) ||
+         (horizon.ms > 0 && version.value.has_value() && version.expires > horizon);
+}
+
 struct LastingRange {
-  std::vector<Item> items;   // The objects, with their lasting versions and their contexts.
+  std::vector<Item> items;   // The objects, with their contexts and the versions that are compared.
   std::string last;          // The last storage key covered, or "" for the end of the partition.
   bool more = false;         // The byte limit cut the range short.
   std::uint64_t digest = 0;  // Covers keys, dots, timestamps and values, but not contexts.
@@ -27,6 +33,6 @@ struct LastingRange {
 // An empty bound means that end of the partition.
 absl::StatusOr<LastingRange> read_lasting(const Replica& replica, const storage::View& view,
                                           const std::string& after, const std::string& last,
-                                          std::size_t max_bytes);
+                                          std::size_t max_bytes, WallMs horizon = {});
 
 }  // namespace kv

@@ -15,6 +15,15 @@ struct Transaction {
   storage::View view;
   storage::WriteBatch& batch;
   WallMs wall{};  // The wall clock time of the changes.
+  TimeDoubt doubt{};
+  // Garbage collection erases only what had expired by this time (SkewGuard::confirmed).
+  WallMs confirmed{INT64_MAX};
+
+  WallMs earliest() const { return doubt.earliest(wall); }
+  WallMs latest() const { return doubt.latest(wall); }
+  // The time by which writes and maintenance treat a value as expired. A clock that no peer has
+  // checked expires nothing for them, because what they do cannot be undone.
+  WallMs expired_by() const { return doubt.is_unchecked ? kEmptiedTime : earliest(); }
 };
 
 // Work that one part of the core leaves to others. The core handles it in the order of the members.

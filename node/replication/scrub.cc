@@ -12,6 +12,36 @@ namespace {
 
 constexpr std::uint32_t kTries = 8;
 
+// Values are compared if they expire at least so much later, by every replica's clock.
+constexpr std::int64_t kExpiryMarginMs = 60'000;
+
+// The horizon of a comparison that begins now. Nodes before format 4 would ignore it, and seem to lack
+// every value with a TTL.
+WallMs horizon_of(const Ring& ring, const Transaction& tx) {
+  if (KV_PLANTED(kScrubSkipsTtls)) return {};
+  return ring.format() < kScrubTtlsFormat ? WallMs{} : WallMs{tx.latest().ms + kExpiryMarginMs};
+}
+
+// True if garbage collection here may soon drop a value that the horizon admits.
+bool is_near(WallMs horizon, const Transaction& tx) {
+  return horizon.ms != 0 && horizon.ms < tx.latest().ms + kExpiryMarginMs / 2;
+}
+
+// The object from which all others differ only by lacking values with a TTL, by its place among those held.
+std::optional<std::size_t> unerased_of(const std::vector<Object>& held) {
+  const auto whole = std::ranges::max_element(
+      held, {}, [](const Object& object) { return object.versions.size(); });
+  for (const Object& object : held) {
+    std::vector<Version> left = whole->versions;
+    std::erase_if(left, [&](const Version& version) {
+      return !is_lasting(version) && !version.lineage &&
+             std::ranges::count(object.versions, version) == 0;
+    });
+    if (left != object.versions) return std::nullopt;
+  }
+  return static_cast<std::size_t>(whole - held.begin());
+}
+
 // The object that more than half of `replicas` hold, by its place among those held.
 std::optional<std::size_t> majority_of(const std::vector<Object>& held, std::size_t replicas) {
   for (std::size_t i = 0; i < held.size(); ++i)
@@ -74,7 +104,8 @@ absl::Status Scrub::begin(Step& step) {
     next_partition();
     return absl::OkStatus();
   }
-  auto mine = read_lasting(replica, step.tx.view, after_, "", options_.range_bytes);
+  const WallMs horizon = horizon_of(peer_states_.ring, step.tx);
+  auto mine = read_lasting(replica, step.tx.view, after_, "", options_.range_bytes, horizon);
   if (!mine.ok()) {  // damage is told of by the replica
     next_partition();
     return mine.status();
@@ -87,13 +118,14 @@ absl::Status Scrub::begin(Step& step) {
               replica.clock().digest(),
               {},
               {},
-              after_ms(step.now.mono, options_.reply_timeout_ms)};
+              after_ms(step.now.mono, options_.reply_timeout_ms),
+              horizon};
   for (const auto& [peer, clock] : replica.peers())
     if (peer_states_.is_up(peer)) range.awaited.push_back(peer);
   for (const NodeIndex peer : range.awaited)
-    step.effects.send(
-        peer, partition_,
-        ScrubRequest{range.request, after_, range.mine.last, range.clock, range.mine.digest});
+    step.effects.send(peer, partition_,
+                      ScrubRequest{range.request, after_, range.mine.last, range.clock,
+                                   range.mine.digest, horizon});
   if (range.awaited.empty())
     retry_or_advance(range);
   else
@@ -105,10 +137,10 @@ absl::Status Scrub::on_request(Step& step, NodeIndex from, const Replica& replic
                                const ScrubRequest& request) const {
   ScrubReply reply{request.request, ScrubVerdict::kNotComparable, {}, {}};
   if (replica.is_in_sync() && !replica.is_installing() &&
-      replica.clock().digest() == request.clock) {
+      replica.clock().digest() == request.clock && !is_near(request.horizon, step.tx)) {
     // More than the requester has read: what it lacks may make all the difference.
-    auto mine =
-        read_lasting(replica, step.tx.view, request.after, request.last, 2 * options_.range_bytes);
+    auto mine = read_lasting(replica, step.tx.view, request.after, request.last,
+                             2 * options_.range_bytes, request.horizon);
     if (!mine.ok()) return mine.status();
     const bool equal = !mine->more && mine->digest == request.objects;
     reply.verdict = equal ? ScrubVerdict::kEqual : ScrubVerdict::kDifferent;
@@ -141,7 +173,7 @@ absl::Status Scrub::conclude(Step& step) {
   const Range range = *std::exchange(range_, std::nullopt);
   const auto it = replicas_.find(range.partition);
   const bool holds = it->second.is_in_sync() && !it->second.is_installing() &&
-                     it->second.clock().digest() == range.clock;
+                     it->second.clock().digest() == range.clock && !is_near(range.horizon, step.tx);
   if (!holds || range.answers.empty()) {
     retry_or_advance(range);
     return absl::OkStatus();
@@ -171,7 +203,7 @@ absl::Status Scrub::compare(Step& step, Replica& replica, const Range& range) {
     if (std::count(held.begin(), held.end(), held.front()) ==
         static_cast<std::ptrdiff_t>(held.size()))
       continue;
-    const absl::Status status = settle(step, replica, key, held);
+    const absl::Status status = settle(step, replica, key, held, range.horizon);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();
@@ -179,19 +211,23 @@ absl::Status Scrub::compare(Step& step, Replica& replica, const Range& range) {
 
 // `held`: by this replica first.
 absl::Status Scrub::settle(Step& step, Replica& replica, const std::string& key,
-                           const std::vector<Object>& held) {
+                           const std::vector<Object>& held, WallMs horizon) {
   for (const Object& object : held)
     if (!object.context.empty()) return absl::OkStatus();
-  KV_MARK(kScrubFound);
+  const std::optional<std::size_t> unerased = unerased_of(held);
+  if (unerased.has_value()) KV_MARK(kScrubFoundErased);
+  if (!unerased.has_value()) KV_MARK(kScrubFound);
   ++counters_.different;
-  const std::string what =
-      absl::StrCat("SCRUB: partition ", replica.partition().value, ", key \"",
-                   absl::CHexEscape(std::string(storage::user_key_of(key))), "\" of bucket \"",
-                   std::string(storage::bucket_of(key)),
-                   "\": replicas that have processed the same writes hold ",
-                   "different versions, by corruption that no checksum detected or by a defect: ");
+  const std::string what = absl::StrCat(
+      "SCRUB: partition ", replica.partition().value, ", key \"",
+      absl::CHexEscape(std::string(storage::user_key_of(key))), "\" of bucket \"",
+      std::string(storage::bucket_of(key)),
+      "\": replicas that have processed the same writes hold ",
+      unerased.has_value()
+          ? "different values with a TTL, probably because a clock was ahead: "
+          : "different versions, by corruption that no checksum detected or by a defect: ");
   const std::size_t replicas = replica.peers().size() + 1;
-  auto agreed = majority_of(held, replicas);
+  auto agreed = unerased.has_value() ? unerased : majority_of(held, replicas);
   if (KV_PLANTED(kScrubBelievesOther)) agreed = held.size() - 1;
   std::optional<std::vector<Version>> right;
   if (agreed.has_value()) right = held[*agreed].versions;
@@ -206,10 +242,11 @@ absl::Status Scrub::settle(Step& step, Replica& replica, const std::string& key,
     outcome = "what is here stays; the other takes it when it compares";
   } else if (right.has_value()) {
     KV_MARK(kScrubMended);
-    status = replica.mend(step.tx, key, *right);
+    status = replica.mend(step.tx, key, *right, horizon);
     counters_.mended += status.ok() ? 1U : 0U;
-    outcome = agreed.has_value() ? "this node takes what the majority holds"
-                                 : "this node takes what the other holds besides";
+    outcome = agreed.has_value() && !unerased.has_value()
+                  ? "this node takes what the majority holds"
+                  : "this node takes what the other holds besides";
   }
   step.effects.warnings.push_back(absl::StrCat(what, outcome));
   return status;

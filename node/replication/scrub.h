@@ -8,8 +8,9 @@
 // holds is taken by all, for nothing else tells a loss from what should be gone; and if they hold two values under one dot, or in
 // a causal bucket each a version that the other lacks, there is nothing that could be known, which is said and left.
 //
-// Markers and what expires are left out, for one replica may drop them before another; so is a key whose context is ahead of
-// its replica's clock, for until the dot is known replicas may differ in it.
+// Tombstones and values that expire within a minute are left out, because one replica may drop them before another. So is a key
+// whose context is ahead of its replica's clock, because replicas may differ in it until the dot is known.
+// A value with a TTL is restored even if most replicas lack it: wrong clocks may have erased it there.
 // While a partition is written its replicas' clocks are seldom equal; a range is tried a few times, and then left to the next
 // pass.
 // Not thread-safe: one shard owns it.
@@ -71,13 +72,14 @@ class Scrub {
     std::vector<NodeIndex> awaited;
     std::vector<std::optional<std::vector<Item>>> answers;  // none: what is held here
     Instant deadline;
+    WallMs horizon;
   };
 
   absl::Status begin(Step& step);
   absl::Status conclude(Step& step);
   absl::Status compare(Step& step, Replica& replica, const Range& range);
   absl::Status settle(Step& step, Replica& replica, const std::string& key,
-                      const std::vector<Object>& held);
+                      const std::vector<Object>& held, WallMs horizon);
   void advance(const Range& range);
   void retry_or_advance(const Range& range);
   void next_partition();

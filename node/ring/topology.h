@@ -23,6 +23,8 @@ constexpr std::uint32_t kOrderFormat = 3;
 constexpr std::uint32_t kMergeFormat = 3;
 // The first format that stores request ids in generations, including those of strict keys.
 constexpr std::uint32_t kRequestsFormat = 3;
+// The first format in which scrub compares values with a TTL.
+constexpr std::uint32_t kScrubTtlsFormat = 4;
 // The first format whose request records describe the attempt that made them (node/storage/attempt.h).
 constexpr std::uint32_t kAttemptsFormat = 4;
 

@@ -1,6 +1,8 @@
 #include "node/server/peer_network.h"
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -96,6 +98,20 @@ absl::Status PeerNetwork::start() {
   return absl::OkStatus();
 }
 
+void PeerNetwork::await_clocks() const {
+  constexpr std::int64_t kAtMostMs = 1000;
+  const Instant end = after_ms(monotonic_now(), kAtMostMs);
+  while (monotonic_now() < end) {
+    const std::vector<LinkStatus> links = links_.status();
+    const auto has_clock = [](const LinkStatus& link) { return link.wall.has_value(); };
+    const auto heard = std::ranges::count_if(links, has_clock) - 1;  // One is this node.
+    const bool is_done = heard >= 2 || std::ranges::none_of(links, &LinkStatus::is_pending);
+    // The first shard publishes its verdict a moment after a heartbeat has arrived.
+    if (is_done && (heard == 0 || !corrected_now().doubt.is_unchecked)) return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+}
+
 void PeerNetwork::stop() {
   changes_client_.stop();
   links_.stop();
@@ -169,7 +185,7 @@ std::vector<StatusReport::Link> PeerNetwork::links() const {
   std::vector<StatusReport::Link> all;
   for (const LinkStatus& link : links_.status()) {
     all.push_back({link.alive, link.is_tls, link.unreachable_ms});
-    if (link.wall.has_value()) all.back().clock_skew_ms = offset_ms(*link.wall, kv::now());
+    if (link.wall.has_value()) all.back().clock_skew_ms = offset_ms(*link.wall, machine_now());
     all.back().round_trip_us = link.round_trip_us;
     all.back().bytes_sent = link.bytes_sent;
     all.back().bytes_received = link.bytes_received;

@@ -45,6 +45,9 @@ class PeerNetwork {
 
   absl::Status start();  // after the shards
   void stop();           // before them
+  // Blocks until two peers' clocks are known or all first connections have been tried, for at most a
+  // second. A node that starts with a wrong clock can then correct it before it serves.
+  void await_clocks() const;
 
   void send(NodeIndex to, const std::string& frames);  // also to this node itself
   void follow_ring();                                  // all shards show a new version

@@ -10,7 +10,7 @@ namespace kv {
 Monitoring::Obstacle Readiness::obstacle(bool lacks_users) const {
   using Obstacle = Monitoring::Obstacle;
   if (!ring_.is_member(self_)) return Obstacle::kNoMember;
-  if (tls_.has_certificates() && tls_.certificates()->ends_ms() <= wall_now().ms)
+  if (tls_.has_certificates() && tls_.certificates()->ends_ms() <= machine_wall().ms)
     return Obstacle::kCertificateExpired;
   if (lacks_users) return Obstacle::kUsersUnknown;
   return lacks_data_ ? Obstacle::kNoData : Obstacle::kNone;

@@ -245,6 +245,7 @@ absl::Status Server::Impl::recover_shards() {
       if (const Buckets* const buckets = buckets_for_shards; buckets != nullptr)
         buckets->follow_limits();
     };
+    if (i == 0) shard.on_clock_verdict = publish_clock_verdict;
     shard.on_topology = [this](const std::string& document) { handle_topology(document); };
     shard.on_shown = [this, i](std::uint64_t version) {
       if (rings->on_shown(i, version)) network->follow_ring();
@@ -294,9 +295,12 @@ absl::Status Server::Impl::start_peers() {
       .read_changes = std::bind_front(&WatchHub::read_changes, watch_hub.get())};
   network = std::make_unique<PeerNetwork>(options, identity, directory.found().told_by, *rings,
                                           *shards, *tls_setup, handlers);
-  watch_hub->start();
+  publish_clock_verdict({ClockVerdict::Basis::kUnchecked});
   for (const auto& shard : shards->all()) shard->start();
-  return network->start();
+  const absl::Status listening = network->start();
+  if (listening.ok()) network->await_clocks();
+  watch_hub->start();
+  return listening;
 }
 
 void Server::Impl::start_authorizer() {

@@ -58,7 +58,7 @@ std::string hello_frame(const PeerIdentity& self) {
 std::string heartbeat_frame(std::uint64_t sent_us) {
   v1::PeerFrame control;
   control.mutable_heartbeat()->set_sent_us(sent_us);
-  control.mutable_heartbeat()->set_wall_ms(wall_now().ms);
+  control.mutable_heartbeat()->set_wall_ms(machine_wall().ms);
   return frame_of(control);
 }
 

@@ -53,6 +53,8 @@ struct PeerLinks::Impl {
     std::atomic<bool> has_tls{false};        // likewise
     std::atomic<std::uint32_t> format{1};
     std::atomic<bool> is_far{false};
+    std::atomic<bool> has_failed{
+        false};  // Some attempt to connect has, or a connection has broken.
     std::atomic<std::uint64_t> bytes_sent{0};
     std::atomic<std::uint64_t> bytes_received{0};
     std::string dismissal;  // why this node has closed the connection; on the links' thread
@@ -269,6 +271,7 @@ void PeerLinks::Impl::closed(Peer& peer, std::uint64_t number, const std::string
     peer.opening.reset();
   }
   if (peer.is_older) return open(peer);
+  peer.has_failed = true;
   const std::string what = absl::StrCat("no connection to ", peer.id, " at ", peer.address, ": ",
                                         peer.dismissal.empty() ? reason : peer.dismissal);
   if (!is_stopping && peer.is_wanted && peer.reasons.insert(what).second) log::warn(what);
@@ -370,11 +373,13 @@ std::vector<LinkStatus> PeerLinks::status() const {
   std::vector<LinkStatus> all;
   for (const auto& peer : impl_->peers()) {
     if (peer == nullptr) {
-      all.push_back({true, own_wall(now())});
+      all.push_back({true, own_wall(machine_now())});
       continue;
     }
     const MutexLock lock(peer->mutex);
     all.push_back(peer->status);
+    all.back().is_pending =
+        !peer->has_failed && !peer->status.wall.has_value() && impl_->ring.is_member(peer->node);
     all.back().bytes_sent = peer->bytes_sent;
     all.back().bytes_received = peer->bytes_received;
     if (!peer->status.alive)

@@ -28,6 +28,8 @@ struct LinkStatus {
   // Of messages while it was in another region, compressed, since this process has started.
   std::uint64_t bytes_sent = 0;
   std::uint64_t bytes_received = 0;
+  // The first attempt to reach this member has neither failed nor measured its clock yet.
+  bool is_pending = false;
 };
 
 class PeerLinks {

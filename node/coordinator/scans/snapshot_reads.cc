@@ -126,7 +126,7 @@ void SnapshotReads::on_reply(Step& step, NodeIndex from, const ScanChunkReply& r
   answer.replicas = {from};
   answer.snapshot = reply.snapshot;
   answer.fence_floor = std::max(pending.fence_floor, reply.reserved);
-  join_scan({{&reply.items, reply.more, &reply.clock, reply.floor}}, step.now.wall, answer,
+  join_scan({{&reply.items, reply.more, &reply.clock, reply.floor}}, step.tx.earliest(), answer,
             merge_strings_);
   step.effects.replies.push_back(std::move(answer));
   pending_.erase(it);

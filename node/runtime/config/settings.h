@@ -109,7 +109,7 @@ enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
 
 #define KV_CLOCK_SETTINGS(X) \
   X(std::int64_t, max_skew_ms, 500, rule::ms(1, kHourMs), \
-    "A node whose wall clock is further than this from the majority's orders no writes.")
+    "A node whose wall clock is further than this from the majority's uses their time instead.")
 
 #define KV_SERVER_SETTINGS(X) \
   X(std::uint32_t, shards, 0, rule::number(1, 64, "one for every four cores, as memory allows", 2), \

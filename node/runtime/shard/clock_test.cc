@@ -17,7 +17,7 @@ TEST(Clock, TheMonotonicClockCountsMicroseconds) {
   };
   const std::int64_t before = machine_us();
   const Instant first = monotonic_now();
-  const Instant second = now().mono;
+  const Instant second = machine_now().mono;
   EXPECT_LE(before, first.us);
   EXPECT_LE(first, second);
   EXPECT_LE(second.us, machine_us());
@@ -29,7 +29,7 @@ TEST(Clock, TheWallClockCountsMillisecondsSince1970) {
   const std::int64_t machine_ms =
       duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
   EXPECT_NEAR(static_cast<double>(wall_now().ms), static_cast<double>(machine_ms), kHourMs);
-  EXPECT_NEAR(static_cast<double>(now().wall.ms), static_cast<double>(machine_ms), kHourMs);
+  EXPECT_NEAR(static_cast<double>(wall_now().ms), static_cast<double>(machine_ms), kHourMs);
 }
 
 }  // namespace

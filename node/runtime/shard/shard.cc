@@ -298,6 +298,7 @@ struct Shard::Impl {
   std::atomic<Instant> busy_since{kNever};    // with this group or script
   std::atomic<std::size_t> bulk_commands{0};  // Transactional pushes in `bulk_queue` and `backlog`.
   std::atomic<std::size_t> large_read_bytes{0};
+  std::optional<ClockVerdict> told_verdict;  // The last one given to Options::on_clock_verdict.
 
   // Of the thread that executes the queue.
   std::vector<Queued> taken;
@@ -452,7 +453,7 @@ void Shard::Impl::execute_groups() {
   std::size_t last = 0;
   do {
     const std::size_t first = last;
-    const Now at = now();
+    const Now at = machine_now();
     busy_since.store(at.mono, std::memory_order_relaxed);
     group_first_id = next_id;
     for (std::size_t bytes = 0;
@@ -465,8 +466,10 @@ void Shard::Impl::execute_groups() {
     check_free_space(at);
     for (std::size_t i = first; i < last; ++i) handle(taken[i], at);
     handle_backlog(at);
-    execute(core->flush(now()));
+    execute(core->flush(machine_now()));
     large_read_bytes.store(core->large_read_bytes(), std::memory_order_relaxed);
+    if (core->clock_verdict() != told_verdict)
+      options.on_clock_verdict(told_verdict.emplace(core->clock_verdict()));
   } while (last < taken.size());
   taken.clear();
 }
@@ -764,19 +767,21 @@ void Shard::Impl::start_over(const absl::Status& why) {
       std::get<OnRead>(started.answer)(unreadable(id, text));
   }
   LastPublished published = std::move(core->last_published());
+  SkewGuard clocks = std::move(core->clocks());
   make_core();
   core->last_published() = std::move(published);
+  core->clocks() = std::move(clocks);
   const absl::Status recovered = core->recover(true);
   if (!recovered.ok()) die(recovered);
   for (std::size_t i = 0; i < up.size(); ++i)
-    if (up[i]) core->step(PeerUp{NodeIndex{static_cast<std::uint16_t>(i)}}, now());
-  core->step(NewSizeLimits{size_limits}, now());
+    if (up[i]) core->step(PeerUp{NodeIndex{static_cast<std::uint16_t>(i)}}, machine_now());
+  core->step(NewSizeLimits{size_limits}, machine_now());
   const absl::Status space = engine.room();
   is_disk_low = !space.ok();
   if (is_disk_low)
     core->step(DiskSpaceChanged{std::string(space.message()), after_ms(monotonic_now(), kFullMs)},
-               now());
-  for (Asked& read : reads) handle_request(read, now());
+               machine_now());
+  for (Asked& read : reads) handle_request(read, machine_now());
   wake_up_at(monotonic_now());
 }
 

@@ -55,6 +55,8 @@ class Shard {
     std::function<void(const std::string& document)> on_topology = [](const std::string&) {};
     std::function<void(std::uint64_t version)> on_shown = [](std::uint64_t) {
     };  // by this shard, from now on
+    // The shard's verdict on the machine's wall clock has changed. Does not block.
+    std::function<void(const ClockVerdict&)> on_clock_verdict = [](const ClockVerdict&) {};
   };
 
   using OnWrite = std::function<void(const ClientWriteReply&)>;

@@ -160,7 +160,7 @@ void Inspection::explain(const v1::ExplainRequest& request, Instant deadline,
                     const bool adds = policy(bucket.policy).adds();
                     for (const Version& version : object->versions)
                       fill(adds ? as_told(version) : version, response.add_versions());
-                    const auto left = without_expired(object->versions, now().wall);
+                    const auto left = without_expired(object->versions, corrected_now().earliest());
                     for (const Version& version : policy(bucket.policy).shown(left)) {
                       auto* shown = response.add_shown();
                       fill(version, shown);

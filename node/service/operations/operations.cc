@@ -59,7 +59,7 @@ absl::StatusOr<std::int64_t> time_to_live(const Request& request, PolicyKind kin
                                           const storage::Bucket& bucket) {
   std::uint64_t ttl_ms = request.ttl_ms();
   if (request.expires_ms() != 0) {
-    const std::int64_t now_ms = wall_now().ms;
+    const std::int64_t now_ms = corrected_now().earliest().ms;
     const absl::Status end = check_not_expired(request.expires_ms(), now_ms);
     if (!end.ok()) return end;
     ttl_ms = static_cast<std::uint64_t>(request.expires_ms() - now_ms);

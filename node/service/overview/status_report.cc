@@ -63,7 +63,7 @@ void describe_tls(tls::Setup& setup, v1::StatusResponse* out) {
   if (!setup.has_certificates()) return;
   out->set_tls(true);
   out->set_tls_required(tls::name_of(setup.connections().required()));
-  out->set_certificate_expires_ms(setup.certificates()->ends_ms() - wall_now().ms);
+  out->set_certificate_expires_ms(setup.certificates()->ends_ms() - machine_wall().ms);
 }
 
 void describe_scripts(v1::StatusResponse::Scripts* out) {

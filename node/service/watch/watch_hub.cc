@@ -196,7 +196,7 @@ void WatchHub::Impl::serve(std::uint64_t id, Watcher& watcher) {
 void WatchHub::Impl::serve(std::uint64_t id, Watcher& watcher, Watch& watch) {
   const bool is_due = watcher.is_due(options.heartbeat_ms);
   if (!is_due && is_memory_short) return wake_soon();
-  const auto page = feed.read(watch, now().wall, max_page_bytes());
+  const auto page = feed.read(watch, corrected_now().earliest(), max_page_bytes());
   if (!page.ok()) return watcher.answer(page.status());
   window.add(id, page->bytes, after_ms(monotonic_now(), kUntilChargedMs));
   if (page->bytes > WatchWindow::kSmallBytes) last_large = id;

@@ -15,10 +15,10 @@ constexpr std::int64_t kInUseAfterReadMs = 5'000;
 
 void WatchSources::add(ChangesRequest request, ChangesDone done) {
   if (reads_.size() >= max_reads_) return done({});
-  const Now at = now();
-  in_use_until_ = after_ms(at.mono, kInUseAfterReadMs);
-  reads_.push_back({ChangeRead(feed_, checkpoints_, std::move(request), at.wall), std::move(done),
-                    after_ms(at.mono, kHoldReadMs)});
+  const CorrectedTime at = corrected_now();
+  in_use_until_ = after_ms(at.now.mono, kInUseAfterReadMs);
+  reads_.push_back({ChangeRead(feed_, checkpoints_, std::move(request), at.earliest()),
+                    std::move(done), after_ms(at.now.mono, kHoldReadMs)});
 }
 
 WatchSources::Pass WatchSources::serve(bool is_memory_short,
@@ -26,17 +26,17 @@ WatchSources::Pass WatchSources::serve(bool is_memory_short,
   const Instant pass_end = after_ms(monotonic_now(), kPassMs);
   Pass pass;
   for (std::size_t left = reads_.size(); left > 0; --left) {
-    const Now at = now();
-    if (at.mono >= pass_end) return {.has_more = true};
+    const CorrectedTime at = corrected_now();
+    if (at.now.mono >= pass_end) return {.has_more = true};
     reads_.splice(reads_.end(), reads_, reads_.begin());  // the next pass begins with the others
     Read& one = reads_.back();
-    const bool is_overdue = at.mono >= one.until;
+    const bool is_overdue = at.now.mono >= one.until;
     if (!is_overdue && is_memory_short) continue;
-    const ChangeRead::Progress progress = one.read.look(at.wall, max_bytes());
+    const ChangeRead::Progress progress = one.read.look(at.earliest(), max_bytes());
     pass.is_held |= progress == ChangeRead::Progress::kHeld;
     pass.has_more |= progress == ChangeRead::Progress::kMore;
     if (progress != ChangeRead::Progress::kReady && !is_overdue) continue;
-    one.done(one.read.finish(at.wall));
+    one.done(one.read.finish(at.earliest()));
     reads_.pop_back();
   }
   return pass;
@@ -48,9 +48,7 @@ std::size_t WatchSources::bytes() const {
   return sum;
 }
 
-void WatchSources::take_checkpoint() {
-  checkpoints_.take([] { return now().wall; }, is_in_use());
-}
+void WatchSources::take_checkpoint() { checkpoints_.take(corrected_now, is_in_use()); }
 
 void WatchSources::fail_all() {
   for (const Read& one : std::exchange(reads_, {})) one.done({});

@@ -214,8 +214,8 @@ With -o json one object: nodes[], each with
   id, address, state ("alive", "skewed" or "unreachable"), keys
   version, commit      of the node's program; "" if it is too old to say
   clock_skew_ms        its clock minus the majority's. Beyond the limit the node
-                       is skewed: it orders no writes in buckets of policy lww
-                       until its clock is set
+                       is skewed: until its clock is set, it uses the majority's
+                       time, and leaves writes of policy lww to other nodes
   disk_bytes, memory_bytes, disk_free_bytes (of the data's file system), cpu_ms
   write_stall_ms       how long RocksDB has delayed writes, in total
   disk_format          of its data directory (see kv cluster upgrade)

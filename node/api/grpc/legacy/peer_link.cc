@@ -134,7 +134,7 @@ class OpenSession final : public PeerLink, public std::enable_shared_from_this<O
     writing_.Clear();
     if (heartbeat_.has_value()) {
       writing_.mutable_heartbeat()->set_sent_us(*heartbeat_);
-      writing_.mutable_heartbeat()->set_wall_ms(wall_now().ms);
+      writing_.mutable_heartbeat()->set_wall_ms(machine_wall().ms);
       heartbeat_.reset();
     }
     std::size_t bytes = 0;

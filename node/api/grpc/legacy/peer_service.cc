@@ -81,7 +81,7 @@ class PeerStream final : public BidiServerCall<v1::PeerFrame, v1::PeerFrame> {
     if (is_writing_ || !heartbeat_.has_value()) return;
     writing_.Clear();
     writing_.mutable_heartbeat()->set_sent_us(*heartbeat_);
-    writing_.mutable_heartbeat()->set_wall_ms(wall_now().ms);
+    writing_.mutable_heartbeat()->set_wall_ms(machine_wall().ms);
     heartbeat_.reset();
     is_writing_ = true;
     write(writing_);

@@ -676,7 +676,7 @@ TEST_F(PeerLinksTest, StatusTellsWhoIsThereAndHowWrongItsClockIs) {
   } while (!n1.wall.has_value() && std::chrono::steady_clock::now() < end);
   EXPECT_TRUE(n1.alive);
   ASSERT_TRUE(n1.wall.has_value());
-  EXPECT_THAT(offset_ms(*n1.wall, now()), AllOf(testing::Ge(-10'000), testing::Le(10'000)));
+  EXPECT_THAT(offset_ms(*n1.wall, machine_now()), AllOf(testing::Ge(-10'000), testing::Le(10'000)));
   EXPECT_TRUE(links.status()[1].alive) << "itself";
   EXPECT_FALSE(links.status()[2].alive) << "somebody else answers there";
   links.stop();
