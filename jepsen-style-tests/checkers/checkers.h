@@ -28,14 +28,24 @@ struct Rules {
   std::int64_t clock_tolerance_us = 700'000;
 };
 
-// When some node's wall clock was wrong: what depends on wall clocks is then not judged.
+// When some node's wall clock was wrong.
 class ClocksOff {
  public:
   explicit ClocksOff(const history::History& history);
   bool between(std::int64_t from_us, std::int64_t to_us) const;
+  // Like between(), but true only if a node could not know the time meanwhile: there are fewer than three
+  // nodes, several clocks were wrong, links were slow, or a node had not heard two peers since it started.
+  // Otherwise a wrong clock excuses no more than a skew within the limit does.
+  bool is_uncorrected_between(std::int64_t from_us, std::int64_t to_us) const;
+  // How far from the true time a TTL may end. A wrong clock may have both started and ended it.
+  std::int64_t tolerance_us(const Rules& rules) const {
+    return rules.clock_tolerance_us * (spells_.empty() ? 1 : 2);
+  }
 
  private:
-  std::vector<std::pair<std::int64_t, std::int64_t>> spells_;
+  using Spells = std::vector<std::pair<std::int64_t, std::int64_t>>;
+  Spells spells_;
+  Spells uncorrected_;
 };
 
 // One answer by itself: levels, deadlines; deaths and memory of nodes.

@@ -25,12 +25,14 @@ TEST(Expiry, AValueIsShownForItsTimeAndThenNot) {
 TEST(Expiry, ItIsGoneAfterwards) {
   Story story;
   for_a_second(story.put("a", 0, 10));
-  story.get({"a"}, 2000, 2010);
+  story.get({"a"}, 2600, 2610);
   story.end({});
   EXPECT_TRUE(is_only(story.judge(), Demand::kExpired));
-  story.condition(900, {"n1"});
+  story.condition(900, {});
   story.history().conditions.back().clocks_off = {"n1"};
-  EXPECT_TRUE(is_good(story.judge())) << "a clock was wrong";
+  EXPECT_TRUE(is_only(story.judge(), Demand::kExpired)) << "one wrong clock is corrected";
+  story.history().conditions.back().clocks_off = {"n1", "n2"};
+  EXPECT_TRUE(is_good(story.judge())) << "most clocks were wrong";
   story.condition(950, {});
   EXPECT_TRUE(is_good(story.judge())) << "and was read again only later";
 }
@@ -41,9 +43,19 @@ TEST(Expiry, NotBeforeItsTime) {
   story.get({}, 100, 110);
   story.end({});
   EXPECT_TRUE(is_only(story.judge(), Demand::kRegularRead));
-  story.condition(90, {"n1"});
+}
+
+TEST(Expiry, AWrongClockExcusesAnEarlyEndOnlyAfterARestart) {
+  Story story;
+  story.put("a", 0, 10).ttl_us = 5'000'000;
+  story.get({}, 100, 110);
+  story.end({});
+  story.condition(50, {});
+  story.condition(90, {});
   story.history().conditions.back().clocks_off = {"n1"};
-  EXPECT_TRUE(is_good(story.judge()));
+  EXPECT_TRUE(is_only(story.judge(), Demand::kRegularRead));
+  story.history().conditions.end()[-2].out = {"n1"};
+  EXPECT_TRUE(is_good(story.judge())) << "n1 may not have heard two peers yet";
 }
 
 TEST(Expiry, NothingOlderComesBack) {

@@ -30,10 +30,7 @@ class Register : public Visitor {
  public:
   Register(const history::History& history, const KeyOperations& key, const Rules& rules,
            Verdict& verdict)
-      : setup_(history.setup),
-        greatest_(history.setup.replicas),
-        clock_tolerance_us_(rules.clock_tolerance_us),
-        verdict_(verdict) {
+      : setup_(history.setup), greatest_(history.setup.replicas), rules_(rules), verdict_(verdict) {
     for (const Operation* op : key.operations) {
       if (op->kind == Kind::kPut) writes_.emplace(op->value, op);
       if (is_write(*op) && op->dot) by_dot_.emplace(op->dot, op);
@@ -46,7 +43,7 @@ class Register : public Visitor {
     if (op.outcome == Outcome::kNotApplied) return;
     if (op.kind == Kind::kDelete) ends_values(op);
     if (op.kind == Kind::kPut && op.ttl_us > 0)
-      expiring_.emplace(op.start_us + op.ttl_us - clock_tolerance_us_, &op);
+      expiring_.emplace(op.start_us + op.ttl_us - clocks_off_->tolerance_us(rules_), &op);
   }
 
   void end(std::size_t index, const Operation& op) override {
@@ -115,7 +112,9 @@ class Register : public Visitor {
       verdict_.add(Demand::kContextHonoured, "more than one value of a register", {&read});
     if (required == nullptr) return;
     if (read.values.empty()) {
-      if (required->ttl_us > 0 && clocks_off_->between(required->start_us, read.end_us)) return;
+      if (required->ttl_us > 0 &&
+          clocks_off_->is_uncorrected_between(required->start_us, read.end_us))
+        return;
       const bool ended = required->kind == Kind::kDelete || end_of_unknown_time_ ||
                          (greatest_end_ != nullptr && order(*required) <= order(*greatest_end_));
       if (!ended) stale(read, *required, "nothing, although nobody deleted it");
@@ -145,7 +144,7 @@ class Register : public Visitor {
   const Operation* greatest_end_ = nullptr;
   bool end_of_unknown_time_ = false;
   std::multimap<std::int64_t, const Operation*> expiring_;  // by the earliest time at which it may
-  const std::int64_t clock_tolerance_us_;
+  const Rules& rules_;
   std::optional<ClocksOff> clocks_off_;  // where something expires
   std::map<std::size_t, Open> open_;
   std::unordered_map<std::string_view, const Operation*> writes_;  // puts, by value

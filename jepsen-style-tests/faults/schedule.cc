@@ -315,6 +315,14 @@ const std::vector<Entry> kEntries{
      3000,
      8000,
      jump},
+    {{"wrong-clock", "the first node's wall clock is eight hours ahead or behind", false, false,
+      true},
+     3000,
+     6000,
+     [](const Drawing& draw) {
+       constexpr std::int64_t kErrorMs = 8LL * 3600 * 1000;
+       draw.add(Kind::kClock, {draw.nodes.front()}, draw.rng.below(2) == 0 ? kErrorMs : -kErrorMs);
+     }},
     {{"clocks-apart", "one node's wall clock is 50 ms off", false, false, true},
      3000,
      8000,

@@ -1,10 +1,10 @@
 # The core as simulations see it: with marks and planted bugs.
-kv_library(kv_simulation SRCS commands.cc coverage.cc layout.cc plan.cc plan_one_server.cc plan_regions.cc run.cc run_bounds.cc run_faults.cc run_one_server.cc run_reform.cc run_regions.cc run_scrub.cc run_upgrade.cc transcript.cc trial.cc oracle.cc oracle_damage.cc oracle_numbers.cc oracle_order.cc oracle_requests.cc violations.cc
+kv_library(kv_simulation SRCS commands.cc coverage.cc layout.cc plan.cc plan_one_server.cc plan_regions.cc plan_wrong_clock.cc run.cc run_bounds.cc run_faults.cc run_one_server.cc run_reform.cc run_regions.cc run_scrub.cc run_upgrade.cc transcript.cc trial.cc oracle.cc oracle_damage.cc oracle_numbers.cc oracle_order.cc oracle_requests.cc violations.cc
                 bank/bank_clients.cc bank/drills.cc bank/ledger.cc bank/plan_bank.cc tracer.cc wire_text_codec.cc
                 purposes/application.cc purposes/high_scores.cc purposes/rate_limiter.cc purposes/recent_entries.cc purposes/session_store.cc
                 conflicts/conflict_model.cc conflicts/oracle_conflicts.cc
                 plan_regions_redis.cc judges/field_uses.cc judges/merge_table.cc judges/region_clients.cc judges/region_uses.cc
-                judges/additions.cc judges/client_history.cc judges/client_session.cc judges/one_database.cc judges/redis_clients.cc judges/skew.cc judges/strict_clients.cc judges/survivors.cc watch/cluster_watcher.cc watch/watchers.cc
+                judges/additions.cc judges/client_history.cc judges/client_session.cc judges/one_database.cc judges/redis_clients.cc judges/skew.cc judges/true_time.cc judges/strict_clients.cc judges/survivors.cc watch/cluster_watcher.cc watch/watchers.cc
            DEPS kv_core_testing_sim kv_feed_sim kv_checkers kv_workloads PRIVATE_DEPS kv_simulation_sequential kv_proto_records nlohmann_json::nlohmann_json absl::str_format)
 kv_library(kv_simulation_sequential SRCS sequential/core_api.cc sequential/run_sequential.cc DEPS kv_core_testing_sim kv_sequential)
 kv_binary(simulate SRCS main.cc DEPS kv_simulation CLI11::CLI11)

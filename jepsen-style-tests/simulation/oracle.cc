@@ -232,6 +232,7 @@ void Oracle::issued(const Delta& delta) {
   check_request(delta);
   OfKey& known = of(delta.key);
   if (!is_strict) check_time(known, delta.version);  // a ballot may be far ahead
+  if (!is_strict && true_time_.has_value()) true_time_->issued(delta.version);
   check_value(known, delta);
   known.issued.push_back(delta.version.hlc);
   known.greatest = std::max(known.greatest, std::pair(delta.version.hlc, delta.version.dot));
@@ -337,7 +338,13 @@ void Oracle::take_version(OfKey& key, const Version& version) {
   fate->second.dots.push_back(version.dot);
 }
 
+void Oracle::judge_by_true_time(std::size_t wrong_node) {
+  true_time_.emplace(*cluster_, wrong_node, max_skew_ms_,
+                     [this](Check check, std::string text) { violate(check, std::move(text)); });
+}
+
 void Oracle::check_skew() {
+  if (true_time_.has_value()) true_time_->check_nodes();
   for (std::size_t node = 0; node < cluster_->size(); ++node)
     if (!skew_->might_have_been_off(node) && cluster_->is_up(node) && cluster_->is_skewed(node) &&
         !skew_->may_be_off(node))
@@ -353,7 +360,6 @@ void Oracle::note_walls() {
 
 void Oracle::note_offsets() {
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
-    greatest_wall_ms_[node] = std::max(greatest_wall_ms_[node], cluster_->wall(node).ms);
     const std::int64_t offset_ms = cluster_->wall(node).ms - now_ms();
     greatest_offset_ms_ = std::max(greatest_offset_ms_, offset_ms);
     least_offset_ms_ = std::min(least_offset_ms_, offset_ms);
@@ -361,21 +367,39 @@ void Oracle::note_offsets() {
   }
 }
 
+std::pair<std::int64_t, std::int64_t> Oracle::offsets_ms() const {
+  std::pair range(least_offset_ms_, greatest_offset_ms_);
+  for (std::size_t node = 0; node < cluster_->size(); ++node) {
+    const std::int64_t offset_ms = cluster_->wall(node).ms - now_ms();
+    range = {std::min(range.first, offset_ms), std::max(range.second, offset_ms)};
+  }
+  return range;
+}
+
+std::int64_t Oracle::clock_spread_ms() const {
+  const auto [least, greatest] = offsets_ms();
+  return greatest - least;
+}
+
+// A node that corrects its time takes it from clocks that it hears or remembers.
+WallMs Oracle::least_time_at(std::size_t node) const {
+  if (true_time_.has_value() && true_time_->knows_time(node)) return true_time_->earliest();
+  if (!may_correct_clocks()) return cluster_->wall(node);
+  return WallMs{now_ms() + offsets_ms().first - skew_->reading_error_ms()};
+}
+
 std::int64_t Oracle::greatest_wall_ms() const {
-  std::int64_t greatest = 0;
-  for (const auto& [node, wall_ms] : greatest_wall_ms_) greatest = std::max(greatest, wall_ms);
-  for (std::size_t node = 0; cluster_ != nullptr && node < cluster_->size(); ++node)
-    greatest = std::max(greatest, cluster_->wall(node).ms);
-  return greatest;
+  if (cluster_ == nullptr) return 0;
+  if (true_time_.has_value()) return true_time_->latest().ms;
+  return now_ms() + offsets_ms().second + (may_correct_clocks() ? skew_->reading_error_ms() : 0);
 }
 
 // A write is after what it replaces, and after every marker that its replica dropped, which it does once its wall clock has
-// come to the marker's time. Whose the very first one of an actor is, which comes with the record that names it, nobody knows
-// yet: then any node's clock may be the one.
+// come to the marker's time.
 void Oracle::check_time(const OfKey& key, const Version& version) {
-  const auto issuer = issuers_.find(version.dot.actor);
-  const bool is_known = issuer != issuers_.end();
-  const std::int64_t wall_ms = is_known ? cluster_->wall(issuer->second).ms : greatest_wall_ms();
+  const std::size_t issuer = skew_->stepping_node();
+  const bool knows_time = true_time_.has_value() && true_time_->knows_time(issuer);
+  const std::int64_t wall_ms = (knows_time ? true_time_->latest() : skew_->wall_in_use()).ms;
   const std::int64_t floor_ms =
       std::min(greatest_marker_[key.partition].wall_ms(), greatest_wall_ms());
   std::int64_t limit_ms = std::max({wall_ms + max_skew_ms_, key.greatest.first.wall_ms(), floor_ms,
@@ -387,9 +411,8 @@ void Oracle::check_time(const OfKey& key, const Version& version) {
         limit_ms = std::max(limit_ms, seen->second.greatest.first.wall_ms());
   if (version.hlc.wall_ms() > limit_ms)
     violate(Check::kTimeBounded,
-            absl::StrCat(is_known ? name_of_node(issuer->second) : "a new actor", " wrote ",
-                         to_string(version.dot), " at ", to_string(version.hlc), "; at most ",
-                         limit_ms, " was to be expected"));
+            absl::StrCat(name_of_node(issuer), " wrote ", to_string(version.dot), " at ",
+                         to_string(version.hlc), "; at most ", limit_ms, " was to be expected"));
 }
 
 // Objects whose context says more than the clock are ahead of it; all others are a function of the clock.

@@ -19,6 +19,7 @@
 #include "jepsen-style-tests/simulation/judges/skew.h"
 #include "jepsen-style-tests/simulation/judges/survivors.h"
 #include "jepsen-style-tests/simulation/judges/tables.h"
+#include "jepsen-style-tests/simulation/judges/true_time.h"
 #include "jepsen-style-tests/simulation/violations.h"
 #include "node/core/testing/cluster.h"
 #include "node/storage/keys.h"
@@ -82,7 +83,7 @@ class Oracle {
   void acknowledged(const std::string& storage_key, const WriteResult& result, Level level,
                     Durability durability, std::size_t before = 0, std::size_t asked = 0);
   void acknowledged_number(const std::string& storage_key, std::int64_t number);
-  // `wall`: of the node that was asked, not later than the answer.
+  // `wall`: least_time_at() of the node that was asked, not later than the answer.
   void read(const ReadItem& item, WallMs wall);
   // A write is about to be sent that must be after this time.
   void carried(Hlc hlc) { greatest_carried_ = std::max(greatest_carried_, hlc); }
@@ -108,6 +109,18 @@ class Oracle {
   void note_walls();  // before and after every change of a wall clock
   void check_skew();  // that no node takes its clock for off without a reason
 
+  // From now on only this node's clock is ever wrong, so expiry is judged by the true time. Otherwise
+  // a value may be gone once any node can have taken it for expired.
+  void judge_by_true_time(std::size_t wrong_node);
+  void stop_judging_by_true_time() { true_time_.reset(); }
+  TrueTime* true_time() { return true_time_.has_value() ? &*true_time_ : nullptr; }
+  // The least time by which the node may judge expiry now.
+  WallMs least_time_at(std::size_t node) const;
+  // The greatest time by which any node may have judged expiry so far.
+  std::int64_t greatest_wall_ms() const;
+  // The most by which two readings of wall clocks have differed, apart from the time between them.
+  std::int64_t clock_spread_ms() const;
+
   // ---- At the end ----------------------------------------------------------------------------------------------------
 
   void check_winners();
@@ -126,6 +139,7 @@ class Oracle {
   void on_synced(std::size_t node);
   void on_event(std::size_t node, std::size_t shard, const Event& event) {
     if (skew_.has_value()) skew_->on_event(node, shard, event);
+    if (true_time_.has_value()) true_time_->on_event(node, shard, event);
     note_delta(node, event);
   }
   void on_disk_changed(std::size_t node);
@@ -250,7 +264,14 @@ class Oracle {
   // Whether its values are stored as they were put, each once.
   static bool keeps_values(std::string_view storage_key);
   void note_offsets();
-  std::int64_t greatest_wall_ms() const;
+  // The least and the greatest offset of any wall clock from virtual time, so far.
+  std::pair<std::int64_t, std::int64_t> offsets_ms() const;
+  // True if some node may act on another's clock instead of its own.
+  bool may_correct_clocks() const { return clock_spread_ms() >= max_skew_ms_; }
+  // True if stored timestamps and the ages of request ids and conflicts follow the true time.
+  bool has_true_timestamps() const {
+    return true_time_.has_value() && !true_time_->was_wrong_clock_used();
+  }
   // Whether some node may have taken the version for expired.
   bool may_be_expired(WallMs expires) const {
     return expires.ms > 0 && expires.ms <= greatest_wall_ms();
@@ -307,10 +328,10 @@ class Oracle {
   Additions additions_;
   ConflictModel conflicts_;
   std::optional<SkewModel> skew_;  // once attached
+  std::optional<TrueTime> true_time_;
   ByKey<Fate> values_;
   std::map<std::string, Numbers> numbers_;
-  std::map<std::size_t, std::int64_t> greatest_wall_ms_;  // by node, ever
-  std::int64_t greatest_offset_ms_ = INT64_MIN;           // of a wall clock from virtual time, ever
+  std::int64_t greatest_offset_ms_ = INT64_MIN;  // of a wall clock from virtual time, ever
   std::int64_t least_offset_ms_ = INT64_MAX;
   std::map<std::uint64_t, std::vector<Dot>> dots_of_request_;  // by RequestId::name
   std::map<Dot, std::uint64_t> request_of_;

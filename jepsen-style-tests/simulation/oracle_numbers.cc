@@ -31,8 +31,7 @@ void Oracle::sent_again(const std::string& storage_key, const std::string& value
 
 bool Oracle::may_forget_requests() const {
   if (window_ms_ < kRequestWindowMs) return true;
-  return least_offset_ms_ < greatest_offset_ms_ &&
-         greatest_offset_ms_ - least_offset_ms_ > window_ms_ / 4;
+  return !has_true_timestamps() && clock_spread_ms() > window_ms_ / 4;
 }
 
 // A full transfer brings no requests.

@@ -435,6 +435,7 @@ std::string_view workload_of(std::uint64_t seed) {
   if (is_within(300, 340)) return "merge-table";
   if (is_within(440, 460)) return "purposes";
   if (is_within(700, 730)) return "sequential";
+  if (is_within(610, 650) || is_within(964, 970)) return "wrong-clock";
   if (is_within(550, 590) || is_within(740, 790)) return "bank";
   return seed % 100 >= 92 && seed % 100 < 98 ? "redis" : "key-value";
 }
@@ -469,7 +470,7 @@ Plan make_plan(std::uint64_t seed) {
   plan.cluster = make_cluster(rng, seed);
   plan.reforms = seed % 1000 / 100 == 8;  // some, so that all others keep their meaning
   const bool has_strict = seed % 5 == 4;
-  plan.reforms |= has_strict && seed % 20 == 19;
+  plan.reforms |= has_strict && seed % 20 == 19 && workload != "wrong-clock";
   plan.cluster.topology_has_regions = seed % 1000 / 10 != 98;
   plan.regions = (seed % 1000 >= 910 && seed % 1000 < 970) || !plan.cluster.topology_has_regions;
   if (plan.reforms) add_spares(plan.cluster);
@@ -512,6 +513,7 @@ Plan make_plan(std::uint64_t seed) {
     plan.sessions = plan.history = false;
   }
   if (plan.regions) shape_regions(plan);
+  if (workload == "wrong-clock") shape_wrong_clock(plan);
   // Drawn one after the other: compilers differ in which argument they evaluate first.
   const std::int64_t fault_ms = rng.between(50, 2000);
   const std::int64_t operation_ms = rng.between(2, 40);
@@ -524,6 +526,7 @@ Plan make_plan(std::uint64_t seed) {
   if (!plan.redis) add_requests(plan);
   if (has_strict) add_strict(plan);
   if (plan.regions) add_region_actions(plan);
+  if (plan.wrong_clock.has_value()) add_wrong_clock_actions(plan);
   return plan;
 }
 
@@ -551,6 +554,9 @@ std::string describe(const Plan& plan) {
                                   c.region_delay_us / 500, " ms apart, ")
                    : "",
       c.topology_has_regions ? "" : "regions come by a plan, ",
+      plan.wrong_clock.has_value()
+          ? absl::StrCat("only the clock of n", *plan.wrong_clock + 1, " is wrong, ")
+          : "",
       plan.only_link_fails ? "only the link fails, " : "",
       plan.outage_ms > 0 ? absl::StrCat("cut for ", plan.outage_ms / 1000, " s, ") : "",
       plan.upgrades ? "a vote on the format, " : "",

@@ -159,6 +159,7 @@ struct Plan {
   bool only_link_fails = false;      // between those regions
   std::int64_t outage_ms = 0;        // a long cut between them
   std::uint32_t strict_keys = 0;     // beside the others
+  std::optional<std::uint32_t> wrong_clock;  // If set, no other node's clock is ever wrong.
   std::optional<BankPlan> bank;
   std::optional<TraceOptions> trace;  // The command line sets it, not the seed.
   std::int64_t chaos_ms = 20'000;
@@ -180,8 +181,9 @@ Plan make_bank_plan(std::uint64_t seed);           // likewise
 
 // Returns the name of the seed's workload, which is one of kWorkloads.
 std::string_view workload_of(std::uint64_t seed);
-constexpr std::array<std::string_view, 7> kWorkloads{
-    "bank", "one-server", "merge-table", "purposes", "sequential", "redis", "key-value"};
+constexpr std::array<std::string_view, 8> kWorkloads{"bank",        "one-server", "merge-table",
+                                                     "purposes",    "sequential", "redis",
+                                                     "wrong-clock", "key-value"};
 
 // Returns the layout of the database of a seed whose workload uses Redis commands.
 BucketLayout redis_layout_of(std::uint64_t seed);
@@ -194,6 +196,10 @@ std::uint32_t newest_format_of(std::uint64_t seed);
 // Steps of make_plan for the seeds with regions: the first before there are actions, the second after all others.
 void shape_regions(Plan& plan);
 void add_region_actions(Plan& plan);
+
+// The same two steps for the seeds with one wrong clock.
+void shape_wrong_clock(Plan& plan);
+void add_wrong_clock_actions(Plan& plan);
 
 std::string describe(const Plan& plan);  // its shape, without the actions
 

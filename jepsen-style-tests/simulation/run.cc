@@ -47,7 +47,8 @@ Run::Run(const Plan& plan, bool with_transcript)
       backed_up_(cluster_.size()),
       transfers_before_(reached(simulation::Mark::kFullTransferAsked)),
       cuts_before_(reached(simulation::Mark::kLogCut)),
-      found_before_(reached(simulation::Mark::kScrubFound)) {
+      found_before_(reached(simulation::Mark::kScrubFound)),
+      erased_before_(reached(simulation::Mark::kScrubFoundErased)) {
   for (std::uint32_t key = 0; key < plan.keys; ++key) {
     std::string name = absl::StrCat(plan.policies[key % plan.policies.size()], "k", key);
     Place place = cluster_.place(name);
@@ -55,6 +56,7 @@ Run::Run(const Plan& plan, bool with_transcript)
   }
   cluster_.limit_events(kMaxEvents);
   oracle_.attach(cluster_);
+  if (plan.wrong_clock.has_value()) oracle_.judge_by_true_time(*plan.wrong_clock);
   if (plan.history) history_.emplace(plan);
   if (plan.trace.has_value()) tracer_.emplace(cluster_, *plan.trace);
   const Violate report = [this](Check check, std::string text) { violate(check, std::move(text)); };
@@ -473,9 +475,12 @@ void Run::start(const Action& action) {
   operation.began = cluster_.now();
   operation.deadline = after_ms(cluster_.now(), action.amount);
   operation.incarnation = cluster_.incarnation(action.node);
-  operation.wall_ms = cluster_.wall(action.node).ms;
+  operation.least_time = oracle_.least_time_at(action.node);
   operation.unfit = unfit(operation.partition);
   const bool writes = action.kind == Kind::kPut || action.kind == Kind::kDelete;
+  // A node that has heard no other clock can only answer reads by its own.
+  if (!writes && oracle_.true_time() != nullptr && oracle_.true_time()->is_blind(action.node))
+    return;
   if (writes && action.token == TokenUse::kOfOtherKey) {
     const auto it = last_read_.find(action.client);
     if (it == last_read_.end() || it->second.key == operation.key) return;
@@ -541,6 +546,7 @@ std::uint64_t Run::write(const Action& action, const Place& place, Operation& op
   if (ttl_ms > 0) {
     oracle_.deleted(operation.key);
     watchers_.expires(operation.key);
+    if (oracle_.true_time() != nullptr) oracle_.true_time()->sent(operation.value, ttl_ms);
   }
   if (action.kind == Kind::kPut && !storage::policy_of(place.key).takes_numbers())
     oracle_.has_until(operation.value, after_ms(cluster_.now(), action.amount));
@@ -565,9 +571,12 @@ void Run::note_sent(std::uint64_t id, const std::string& name, const Operation& 
 }
 
 std::int64_t Run::ttl_for(const Action& action, const std::string& key) const {
-  if (plan_.max_ttl_ms == 0 || action.value % 3 != 1) return 0;
+  constexpr std::int64_t kLongTtlMs = 7'200'000;  // It outlasts the run.
+  const bool is_long = plan_.wrong_clock.has_value() && action.value % 3 == 2;
+  if (plan_.max_ttl_ms == 0 || (action.value % 3 != 1 && !is_long)) return 0;
   if (!storage::policy_of(key).values_expire() || storage::bucket_of(key) == "catalog") return 0;
   if (storage::policy_of(key).name() == "custom" && !plan_.custom_expires) return 0;
+  if (is_long) return kLongTtlMs;
   return 1 + static_cast<std::int64_t>(action.value * 7919) % plan_.max_ttl_ms;
 }
 
@@ -677,8 +686,8 @@ void Run::check_order(const Operation& operation, const WriteResult& result) {
 void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   if (reply.code != absl::StatusCode::kOk)
     return say([&] { return absl::StrCat("  answer: ", reply.message); });
-  const std::int64_t wall_ms = std::min(operation.wall_ms, cluster_.wall(operation.action.node).ms);
-  for (const ReadItem& item : reply.items) oracle_.read(item, WallMs{wall_ms});
+  const WallMs wall = std::min(operation.least_time, oracle_.least_time_at(operation.action.node));
+  for (const ReadItem& item : reply.items) oracle_.read(item, wall);
   if (operation.action.kind == Kind::kScan) return;
   check_silent(operation, reply);
   const ReadItem& item = reply.items.at(0);

@@ -72,8 +72,8 @@ class Run final : private Observer {
     std::size_t acknowledged_before = 0;
     Instant deadline;
     std::uint64_t incarnation = 0;
-    std::int64_t wall_ms = 0;  // of the node that was asked
-    Unfit unfit;               // when it was asked
+    WallMs least_time;  // of the node that was asked
+    Unfit unfit;        // when it was asked
     ClientSession::Before before;
   };
   struct Key {
@@ -256,7 +256,8 @@ class Run final : private Observer {
       given_up_;  // nodes that somebody has called lost: they come back empty, when all is mended
   std::uint64_t transfers_before_;
   std::uint64_t cuts_before_;
-  std::uint64_t found_before_;  // by scrub
+  std::uint64_t found_before_;   // by scrub
+  std::uint64_t erased_before_;  // likewise
   Instant paused_until_;
   bool is_region_alone_ = false;  // in that phase
   // Node and partition, if the latest event was a write from another region.

@@ -275,13 +275,16 @@ bool Run::apply_to_clock(const Action& action) {
   return true;
 }
 
-// Clocks agree again, and have come to the time of the latest write: markers from the future are due.
+// All clocks agree again. One wrong clock is set to the true time. Otherwise all come to the latest time that any node has
+// used, so that markers from the future are due. That is also needed if the wrong clock has made timestamps while its node knew no better.
 void Run::mend_clocks() {
   if (strict_.has_value()) strict_->clocks_are_set();
   oracle_.note_walls();
+  constexpr std::int64_t kPassesSoonMs = 15'000;
   std::int64_t latest_ms = oracle_.greatest().wall_ms();
-  for (std::size_t node = 0; node < cluster_.size(); ++node)
-    latest_ms = std::max(latest_ms, cluster_.wall(node).ms);
+  if (latest_ms > cluster_.true_wall().ms + kPassesSoonMs) oracle_.stop_judging_by_true_time();
+  latest_ms = oracle_.true_time() != nullptr ? cluster_.true_wall().ms
+                                             : std::max(latest_ms, oracle_.greatest_wall_ms());
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     cluster_.set_wall(node, WallMs{latest_ms});
   oracle_.note_walls();

@@ -15,12 +15,17 @@ constexpr std::int64_t kMendedWithinMs = 600'000;
 constexpr std::int64_t kRangeMs =
     100;  // to read a small range at the lowest rate, and to compare it
 
-// Scrub compares the key: no version is to be dropped one day, and nothing is ahead of a clock.
+// Scrub compares the key throughout the test: no version is dropped before its end, and nothing is ahead of a clock.
 bool is_compared(const Cluster& cluster, Partition partition, const std::string& key) {
   const auto& replicas = cluster.ring().replicas(partition);
   return std::all_of(replicas.begin(), replicas.end(), [&](NodeIndex node) {
     const Object object = cluster.object(node.value, {key, partition});
-    return object.context.empty() && perishables_of(object).empty();
+    const auto stays = [&](const Version& version) {
+      return !drop_time(version).has_value() ||
+             (cluster.ring().format() >= kScrubTtlsFormat && !version.lineage &&
+              version.expires.ms > cluster.wall(node.value).ms + 6 * kMendedWithinMs);
+    };
+    return object.context.empty() && std::ranges::all_of(object.versions, stays);
   });
 }
 
@@ -53,6 +58,10 @@ void Run::check_scrub() {
   if (reached(simulation::Mark::kScrubFound) > found_before_)
     violate(Check::kSameDotsSameObjects,
             "scrub found a difference between replicas with equal clocks");
+  // Several wrong clocks can erase a value at some of its replicas. One cannot.
+  const bool may_have_erased = oracle_.true_time() == nullptr && oracle_.clock_spread_ms() > 0;
+  if (reached(simulation::Mark::kScrubFoundErased) > erased_before_ && !may_have_erased)
+    violate(Check::kSameDotsSameObjects, "scrub found that a replica lacks a value with a TTL");
   const Partition partition{
       static_cast<std::uint16_t>(rng_.below(cluster_.ring().all_partitions()))};
   const auto& replicas = cluster_.ring().replicas(partition);

@@ -405,7 +405,7 @@ std::string Scene::events(std::size_t node) {
   std::string out;
   for (bool more = true; more;) {
     const absl::Status advanced = watcher.feed->advance();
-    const auto page = watcher.feed->read(*watcher.watch, cluster_->wall(node));
+    const auto page = watcher.feed->read(*watcher.watch, cluster_->time_at(node).earliest());
     if (!advanced.ok() || !page.ok())
       return absl::StrCat(out, std::string(page.status().message()), "\n");
     for (const FeedEvent& event : page->events)

@@ -47,6 +47,9 @@ namespace kv::sim {
   X(kSkewGuarded, "skew-guarded",                                                                  \
     "a node orders writes neither while it can know that its clock is off from the majority's, "   \
     "nor refuses to while it can not")                                                             \
+  X(kTrueTime, "true-time",                                                                        \
+    "one wrong clock changes no TTL, timestamp or time of a node that has heard two peers, and "   \
+    "shortens no TTL")                                                                             \
   X(kRegularRead, "regular-read",                                                                  \
     "with R + W > N a read sees the last acknowledged write or a later one")                       \
   X(kExpiredIsGone, "expired-is-gone",                                                             \

@@ -3,7 +3,7 @@ kv_library(kv_core SRCS core.cc held_writes.cc identity.cc local_replicas.cc low
            DEPS kv_keyspace kv_redis_executor kv_replication)
 kv_library(kv_core_testing SRCS testing/cluster.cc testing/cluster_heartbeats.cc testing/cluster_inspect.cc testing/cluster_links.cc testing/cluster_regions.cc DEPS kv_core)
 kv_test(core_test SRCS cluster_tests/backups_test.cc cluster_tests/commands_test.cc cluster_tests/convergence_test.cc core_test.cc cluster_tests/events_test.cc cluster_tests/eviction_test.cc identity_test.cc cluster_tests/large_reads_test.cc cluster_tests/local_level_test.cc topology/membership_test.cc cluster_tests/election_test.cc cluster_tests/one_order_test.cc
-             maintenance_test.cc cluster_tests/readers_test.cc cluster_tests/scrub_test.cc cluster_tests/slow_primary_test.cc cluster_tests/strict_requests_test.cc cluster_tests/strict_test.cc sync_scheduler_test.cc topology/topology_fence_test.cc topology/voting_test.cc
+             maintenance_test.cc cluster_tests/readers_test.cc cluster_tests/scrub_test.cc cluster_tests/slow_primary_test.cc cluster_tests/strict_requests_test.cc cluster_tests/strict_test.cc sync_scheduler_test.cc topology/topology_fence_test.cc topology/voting_test.cc cluster_tests/wrong_clock_test.cc
         TIMEOUT 180 DEPS kv_core_testing kv_feed)
 kv_test(epochs_test SRCS cluster_tests/epochs_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(rollback_test SRCS cluster_tests/rollback_test.cc TIMEOUT 180 DEPS kv_core_testing)

@@ -1,4 +1,4 @@
-// A node whose wall clock is off from the majority's: what it refuses, what it forwards, and how it says so.
+// A node whose wall clock is off from the majority's: what it refuses, what it forwards, how it says so, and that TTLs hold.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -72,6 +72,68 @@ TEST(Skew, ANodeWhoseClockIsOffHasAnotherOrderItsWritesOrRefusesThem) {
   ASSERT_EQ(n3({"converged", "--wait", "--timeout", "20s"}).code, 0);
   EXPECT_EQ(cluster.at("n1")({"put", "k", "last", "--level", "all"}).code, 0);
   EXPECT_EQ(cluster.at("n2").get("k"), "last") << "no wrong time is left to win";
+}
+
+constexpr int kEightHoursS = 8 * 3600;
+
+// Returns the remaining TTL of a key at n1, in minutes, rounded up; -1 if the key has no value.
+std::int64_t minutes_left(const Cluster& cluster, const std::string& bucket,
+                          const std::string& key) {
+  const Result ttl =
+      cluster.at("n1")({"--bucket", bucket, "ttl", key, "--level", "all", "-o", "json"});
+  return ttl.code == 0 ? (Json::parse(ttl.out).at("ttl_ms").get<std::int64_t>() + 59'999) / 60'000
+                       : -1;
+}
+
+TEST(Skew, AFastClockHidesNothingFromReadsScansBackupsAndWatches) {
+  DirectCluster cluster(with_clocks(3));
+  const Kv n3 = cluster.at("n3");
+  const Records live = make_records("live", 20);
+  for (const auto& [key, value] : live)
+    ASSERT_EQ(cluster.at("n1")({"put", key, value, "--ttl", "1h", "--level", "all"}).code, 0);
+  const Process watcher(n3.command({"watch", "--cluster", "--prefix", "", "-o", "json"}));
+  ASSERT_TRUE(eventually([&] { return !watcher.out().empty(); })) << watcher.err();
+
+  cluster.set_clock("n3", kEightHoursS);
+  ASSERT_TRUE(becomes(cluster, "n3", "skewed"));
+  // Its expiry is reported after any that the jump could have caused.
+  ASSERT_EQ(n3({"put", "brief", "v", "--ttl", "1s", "--level", "all"}).code, 0);
+  ASSERT_TRUE(eventually([&] {
+    return watcher.out().find("\"deleted\":true") != std::string::npos;
+  })) << watcher.out();
+  EXPECT_THAT(watcher.out(), testing::Not(testing::HasSubstr("\"live")));
+  EXPECT_EQ(n3.get(live.begin()->first, "one"), live.begin()->second);
+  EXPECT_EQ(difference(live, cluster.held_by("n3")), "");
+  ASSERT_EQ(n3({"backup", cluster.dir() / "backups"}).code, 0);
+
+  cluster.set_clock("n3", 0);
+  ASSERT_TRUE(becomes(cluster, "n3", "alive"));
+  for (const auto& [key, value] : live) EXPECT_EQ(cluster.at("n1").get(key, "all"), value);
+  const DirectCluster restored({.nodes = 1});
+  ASSERT_EQ(restored.kv()({"restore", cluster.dir() / "backups"}).code, 0);
+  EXPECT_EQ(difference(live, restored.held_by("n1")), "");
+}
+
+TEST(Skew, ANodeThatStartsWithAWrongClockGivesEveryTtlItsLength) {
+  DirectCluster cluster(with_clocks(3));
+  const Arguments policies = {"lww", "register", "siblings", "fww"};
+  for (const std::string& policy : policies)
+    ASSERT_EQ(
+        cluster.at("n1")({"bucket", "create", policy, "--policy", policy, "--ttl", "30m"}).code, 0);
+  for (const int error_s : {-kEightHoursS, kEightHoursS}) {
+    cluster.stop("n3");
+    cluster.set_clock("n3", error_s);
+    cluster.start("n3");
+    const std::string key = std::to_string(error_s + kEightHoursS);
+    for (const std::string& policy : policies)
+      ASSERT_TRUE(eventually([&] {
+        return cluster.at("n3")({"--bucket", policy, "put", key, "v"}).code == 0;
+      }));
+    cluster.await_connected();
+    for (const std::string& policy : policies)
+      EXPECT_THAT(minutes_left(cluster, policy, key), AllOf(Ge(20), Le(31)))
+          << policy << " " << error_s;
+  }
 }
 
 TEST(Skew, OfTwoNodesNeitherIsRefusedAndTheDifferenceShows) {

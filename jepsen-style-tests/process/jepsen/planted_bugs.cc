@@ -32,6 +32,7 @@ const std::vector<PlantedBug>& planted_bugs() {
       {"SessionForgetsWrites", "sessions", {"isolate"}},
       {"ExpiredShown", "expiry", {"isolate"}, 20},
       {"ExpiryForgotten", "expiry", {"isolate"}},
+      {"TimeUncorrected", "expiry", {"wrong-clock"}, 20},
       {"SkewIgnoresRoundTrip", "registers-any-level", {"delay"}, 40},
       {"WatchForgetsLost", "watch", {"isolate"}},
       {"WatchResumesLate", "watch", {}},

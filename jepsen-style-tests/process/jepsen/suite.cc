@@ -68,6 +68,7 @@ const std::vector<Pair> kCi{
     {"set", {"half-open", "power-loss"}, 16},
     {"sessions", {"client-cut", "kill"}, 16},
     {"expiry", {"pause", "kill"}, 16},
+    {"expiry", {"wrong-clock", "isolate"}, 16},
     {"redis", {"halves", "kill"}, 16},
     {"one-server", {"rolling-restart", "clocks-apart"}, 16},
     {"one-server", {"brief-pause", "kill"}, 16},

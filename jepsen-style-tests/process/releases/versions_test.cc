@@ -636,6 +636,48 @@ TEST_P(VersionsWithSecurityBeforeFormat2, ChannelsAreRejectedUntilNoNodeCanIgnor
   EXPECT_THAT(cluster.at("n1")(add).err, HasSubstr("ok ada: read *, channel a:*"));
 }
 
+// The nodes that are not upgraded yet erase by their own clocks, which are right here.
+TEST_P(Versions, AWrongClockAtAnUpgradedNodeLosesNothingDuringARollingUpgrade) {
+  constexpr int kEightHoursS = 8 * 3600;
+  DirectCluster cluster({.own_clocks = true, .program = released_});
+  cluster.await_connected();
+  const Arguments create = {"bucket", "create", "logins", "--policy", "register", "--ttl", "1h"};
+  ASSERT_EQ(cluster.at("n1")(create).code, 0);
+  Records written;
+  const auto write_and_check = [&](const std::string& name) {
+    for (const Node& node : cluster.nodes()) {
+      const std::string key = name + "-" + node.id;
+      const Kv kv = cluster.at(node.id);
+      ASSERT_EQ(kv({"put", key, key, "--ttl", "1h", "--level", "all"}).code, 0) << key;
+      ASSERT_EQ(kv({"--bucket", "logins", "put", key, key, "--level", "all"}).code, 0) << key;
+      written[key] = key;
+    }
+    for (const Node& node : cluster.nodes())
+      for (const auto& [key, value] : written) {
+        const Kv kv = cluster.at(node.id);
+        EXPECT_EQ(kv.get(key, "all"), value) << "at " << node.id;
+        EXPECT_EQ(kv({"--bucket", "logins", "get", key, "--level", "all"}).out, value)
+            << "at " << node.id;
+      }
+  };
+  write_and_check("before");
+  int error_s = kEightHoursS;
+  for (const Node& node : cluster.nodes()) {
+    restart_as(cluster, node.id, kvnode_binary());
+    cluster.set_clock("n1", error_s);
+    ASSERT_TRUE(eventually([&] {
+      return cluster.status_of("n1").value("clock_skew_ms", std::int64_t{0}) / error_s > 900;
+    }));
+    write_and_check("with-" + node.id);
+    error_s = -error_s;
+  }
+  cluster.set_clock("n1", 0);
+  ASSERT_TRUE(eventually([&] { return cluster.status_of("n1").value("state", "") == "alive"; }));
+  cluster.await_votes();
+  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 4);
+  write_and_check("after");
+}
+
 std::string name_of(const testing::TestParamInfo<const char*>& release) {
   return "Of" + std::string(release.param);
 }

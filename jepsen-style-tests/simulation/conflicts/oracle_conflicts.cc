@@ -48,7 +48,9 @@ void Oracle::check_conflicts() {
   note_walls();
   if (lost_something_ || lost_a_disk_) return;
   if (cluster_->has_reformed()) return;  // notes stay behind when their partition moves
-  if (greatest_wall_ms() - least_wall_ms_ >= kMaxConflictAgeMs) return;
+  if (!has_true_timestamps() &&
+      now_ms() + offsets_ms().second - least_wall_ms_ >= kMaxConflictAgeMs)
+    return;
   std::map<Partition, std::map<std::string, std::vector<Version>>> held;
   for (const OfKey* stored : stored_keys()) {
     const std::string& key = *stored->name;

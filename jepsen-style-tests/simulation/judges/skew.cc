@@ -68,6 +68,7 @@ void SkewModel::on_event(std::size_t node, std::size_t shard, const Event& event
   }
   if (const auto* heard = std::get_if<WallHeard>(&event)) {
     ears.heard.insert_or_assign(heard->peer.value, heard->wall);
+    widest_us_ = std::max(widest_us_, heard->wall.high_us - heard->wall.low_us);
     judge(node, ears);
   } else if (const auto* down = std::get_if<PeerDown>(&event)) {
     judge(node, ears);

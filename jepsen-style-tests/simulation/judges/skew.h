@@ -31,6 +31,14 @@ class SkewModel {
   bool may_be_off(std::size_t node);
   bool might_have_been_off(std::size_t node) const { return might_[node]; }  // by then
 
+  // The most by which a node can have misread a peer's clock so far.
+  std::int64_t reading_error_ms() const { return widest_us_ / 2000 + 1; }
+  // The time that the shard with the last event acts on.
+  WallMs wall_in_use() const {
+    return cluster_.time_at(stepping_.first, stepping_.second).now.wall;
+  }
+  std::size_t stepping_node() const { return stepping_.first; }
+
  private:
   struct Ears {  // of a shard
     std::uint64_t incarnation = 0;
@@ -51,8 +59,9 @@ class SkewModel {
   const std::int64_t limit_us_;
   std::map<std::pair<std::size_t, std::size_t>, Ears> ears_;  // by node and shard
   std::pair<std::size_t, std::size_t> stepping_;
-  std::vector<Range> ever_;  // ahead_ms, by node
-  std::vector<bool> might_;  // be off, by node
+  std::int64_t widest_us_ = 0;  // of the bounds that any node has had for a clock
+  std::vector<Range> ever_;     // ahead_ms, by node
+  std::vector<bool> might_;     // be off, by node
 };
 
 }  // namespace kv::sim

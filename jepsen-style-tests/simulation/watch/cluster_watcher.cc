@@ -62,15 +62,15 @@ std::vector<Partition> ClusterWatcher::partitions() const {
 ClusterWatcher::Model ClusterWatcher::state_of(std::size_t node, Partition partition) const {
   Model state;
   for (auto& [key, versions] : cluster_.objects(node, partition))
-    state[key] = dots_with_values(
-        storage::policy_of(key).shown(without_expired(std::move(versions), cluster_.wall(node))));
+    state[key] = dots_with_values(storage::policy_of(key).shown(
+        without_expired(std::move(versions), cluster_.time_at(node).earliest())));
   return state;
 }
 
 void ClusterWatcher::take_checkpoints() {
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     if (const auto source = source_at(node))
-      source->checkpoints.take([&] { return cluster_.wall(node); }, true);
+      source->checkpoints.take([&] { return cluster_.time_at(node); }, true);
 }
 
 void ClusterWatcher::wander() {
@@ -135,9 +135,9 @@ void ClusterWatcher::send(ClusterWatch::Ask ask) {
     for (const ChangesRequest::Part& part : ask.request.parts)
       model_[part.cursor.partition] = state_of(node, part.cursor.partition);
   const auto source = source_at(node);
-  reads_.push_back(
-      {ask.id, node, source,
-       ChangeRead(source->feed, source->checkpoints, std::move(ask.request), cluster_.wall(node))});
+  reads_.push_back({ask.id, node, source,
+                    ChangeRead(source->feed, source->checkpoints, std::move(ask.request),
+                               cluster_.time_at(node).earliest())});
 }
 
 // True: some read was not at the end of its log.
@@ -148,9 +148,10 @@ bool ClusterWatcher::answer(bool with_faults) {
     if (one.source == source_at(one.node) && !(with_faults && rng_.below(30) == 0)) {
       one.source->feed.advance().IgnoreError();
       const std::size_t max_bytes = with_faults && rng_.below(8) == 0 ? rng_.below(200) : SIZE_MAX;
-      goes_on |= one.read.look(cluster_.wall(one.node), max_bytes) != ChangeRead::Progress::kAtEnd;
+      goes_on |= one.read.look(cluster_.time_at(one.node).earliest(), max_bytes) !=
+                 ChangeRead::Progress::kAtEnd;
       if (with_faults && rng_.below(4) == 0) return false;
-      reply = one.read.finish(cluster_.wall(one.node));
+      reply = one.read.finish(cluster_.time_at(one.node).earliest());
     }
     watch_->handle_reply(one.ask, std::move(reply), now());
     return true;
@@ -165,7 +166,7 @@ std::string ClusterWatcher::difference() const {
     const std::vector<NodeIndex>& replicas = cluster_.ring().replicas(partition);
     const std::size_t node =
         std::ranges::find_if(replicas, [&](NodeIndex n) { return cluster_.is_up(n.value); })->value;
-    const WallMs wall = cluster_.wall(node);
+    const WallMs wall = cluster_.time_at(node).earliest();
     const auto has_just_expired = [&](const Version& version) {
       return is_expired(version, wall) && drop_time(version)->ms + kExpiryWithinMs > wall.ms;
     };

@@ -140,7 +140,7 @@ bool Watchers::read_page(std::size_t node, bool leave_midway) {
     violate(Check::kBounded, node,
             absl::StrCat("has ", watcher.feed->tail_bytes(),
                          " bytes of commits in memory; the limit is ", limits_.tail_bytes));
-  const auto page = watcher.feed->read(*watcher.watch, cluster_.wall(node));
+  const auto page = watcher.feed->read(*watcher.watch, cluster_.time_at(node).earliest());
   if (absl::IsOutOfRange(page.status())) {
     note_too_old(node, std::string(page.status().message()));
     watcher.watch.reset();

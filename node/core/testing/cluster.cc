@@ -135,6 +135,13 @@ Now Cluster::now_at(std::size_t node) const {
   return {now_, WallMs{kStartOfTimeMs + now_.us / 1000 + body.wall_offset_ms + drifted_ms}};
 }
 
+WallMs Cluster::true_wall() const { return WallMs{kStartOfTimeMs + now_.us / 1000}; }
+
+CorrectedTime Cluster::time_at(std::size_t node, std::size_t shard) const {
+  if (!nodes_[node].up) return {now_at(node), {}};
+  return nodes_[node].shards[shard].core->clock_verdict().correct(now_at(node));
+}
+
 void Cluster::set_wall_drift(std::size_t node, std::int64_t ppm) {
   nodes_[node].drift_ppm = ppm;
   nodes_[node].drift_since = now_;

@@ -60,6 +60,9 @@ struct ClusterOptions {
   std::int64_t heartbeat_interval_ms = 250;
   // Peers that share no partition but the catalog are asked at every so many of them.
   std::uint32_t distant_heartbeats = 1;
+  // A new connection comes with the peer's clock, as its first heartbeat precedes all messages. If false,
+  // the clock is known only after the next regular heartbeat.
+  bool hears_clock_on_connect = true;
   std::size_t kept_changes = 1000;                    // for watchers, by each engine
   BucketLayout redis_layout = BucketLayout::kHashed;  // of the database redis0
 };
@@ -331,7 +334,11 @@ class Cluster {
   std::uint64_t bytes_across(const std::string& from, const std::string& to) const;
   std::uint64_t incarnation(std::size_t node) const { return nodes_[node].incarnation; }
   WallMs wall(std::size_t node) const { return now_at(node).wall; }
-  Now now_at(std::size_t node) const;
+  Now now_at(std::size_t node) const;  // by the node's machine
+  // The time that a shard of the node acts on. That of the first shard is also the time of its services.
+  CorrectedTime time_at(std::size_t node, std::size_t shard = 0) const;
+  WallMs true_wall() const;
+  std::size_t shards(std::size_t node) const { return options_.shards[node]; }
   bool is_skewed(std::size_t node) const;  // by its own judgement
 
  private:
