@@ -556,12 +556,16 @@ components:
     If-Match:
       name: If-Match
       in: header
-      description: One ETag or token, or `*` for any value. The write fails if the key has no value, or a version that this has not seen.
+      description: >-
+        One ETag or token, or `*` for any value. The write fails if the key has no value, or a version that this has not seen.
+        Outside strict buckets, two writes can both meet this condition while a node fails or the network is partitioned.
       schema: { type: string }
     If-None-Match:
       name: If-None-Match
       in: header
-      description: Of a read, ETags. Of a write, `*`, so that it fails if the key has a value.
+      description: >-
+        Of a read, ETags. Of a write, `*`, so that it fails if the key has a value.
+        Outside strict buckets, two writes can both meet this condition while a node fails or the network is partitioned.
       schema: { type: string }
     Dunlin-Token:
       name: Dunlin-Token

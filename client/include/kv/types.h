@@ -198,7 +198,7 @@ struct ReadOptions {
 };
 
 // What must hold of the key; otherwise the write is refused, with kAlreadyExists or kAborted. Of several writes at the same time
-// one wins; while a partition keeps replicas apart, each side may have a winner, unless the bucket is strict.
+// one wins. Outside strict buckets, two can win while a node fails or returns, and one on each side of a network partition.
 enum class Condition {
   kNone,
   kIfAbsent,   // it has no value

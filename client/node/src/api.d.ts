@@ -59,7 +59,10 @@ export interface WriteOptions extends GetOptions {
 export interface ConditionalOptions extends WriteOptions {
   /** From a read of this key. The write replaces exactly what that read saw. */
   token?: Uint8Array;
-  /** "if_current" needs `token`. */
+  /**
+   * "if_current" needs `token`.
+   * Outside strict buckets, two writes can both meet their condition while a node fails or the network is partitioned.
+   */
   condition?: "if_absent" | "if_current";
 }
 
@@ -206,6 +209,7 @@ export interface Bucket {
   /**
    * Read-merge-write: replaces the key's values by the result of `change`; null deletes the key.
    * Starts over if another write came in between, so `change` may run several times; never after an unknown outcome.
+   * Outside strict buckets, two calls can both succeed on the same values while a node fails or the network is partitioned.
    * Without `ttlMs` the key keeps its expiry time. In a bucket with a default TTL, that TTL starts again instead.
    */
   modify(key: Bytes, change: Change, options?: Omit<WriteOptions, "requestId"> & Expiry): Promise<Written>;

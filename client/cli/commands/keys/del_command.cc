@@ -167,7 +167,9 @@ Deleting a key that has no value is a write like any other, and succeeds. With
 everything that it holds.
 
 --if-current rejects the delete (exit code 8) if the node that coordinates it
-holds a version that the token has not seen.
+holds a version that the token has not seen. Outside strict buckets, two writes
+with the same token can both succeed while a node fails or returns, and during
+a network partition.
 
 Several keys are deleted in batches, many at once. Results are printed one by
 one in the order of the keys, and each key that fails is named on standard

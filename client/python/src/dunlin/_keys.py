@@ -77,7 +77,10 @@ class Keys:
     async def put(
         self, key: Data, value: Data, *, token: bytes = b"", condition: Condition | None = None, ttl: float | None = None, request_id: Data = b""
     ) -> Written:
-        """With the token of a read, it replaces exactly what that read saw."""
+        """With the token of a read, it replaces exactly what that read saw.
+
+        Outside strict buckets, two writes can both meet their `condition` while a node fails or the network is partitioned.
+        """
         request = _wire.PutRequest(value=to_bytes(value), token=token, condition=to_enum(condition, Condition), ttl_ms=to_ttl_ms(ttl))
         return await self._write("Put", request, key, request_id)
 
@@ -105,7 +108,10 @@ class Keys:
         return _all_written(list(requests), outcomes, common.request_id)
 
     async def delete(self, key: Data, *, token: bytes = b"", condition: Condition | None = None, request_id: Data = b"") -> Written:
-        """Also deletes a whole set or map, leaf by leaf and without a token or condition. If that was empty, `acks` is 0."""
+        """Also deletes a whole set or map, leaf by leaf and without a token or condition. If that was empty, `acks` is 0.
+
+        Outside strict buckets, two writes can both meet their `condition` while a node fails or the network is partitioned.
+        """
         try:
             return await self._write("Delete", _wire.DeleteRequest(token=token, condition=to_enum(condition, Condition)), key, request_id)
         except NotApplied as error:
@@ -122,6 +128,7 @@ class Keys:
         """Replaces the key's values by `change(values)`; None deletes the key. If another writer was faster, it calls `change` again.
 
         Without `ttl` the key keeps its expiry time. In a bucket with a default TTL, that TTL starts again instead.
+        Outside strict buckets, two calls can both succeed on the same values while a node fails or the network is partitioned.
         With asyncio, `change` may be a coroutine function.
         """
         deadline = time.monotonic() + self._timeout
