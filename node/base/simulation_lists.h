@@ -101,6 +101,8 @@
   X(kRequestAsked, "other replicas were asked whether they know a request")                      \
   X(kRequestElsewhere, "a request was known to another replica, which answered it")              \
   X(kRequestUnanswered, "a replica did not say in time whether it knows a request")              \
+  X(kRetryOrderAsked, "a retry asked whether an earlier attempt is in order")                    \
+  X(kRetryOrderedAgain, "a retry was written again, because its attempt had lost by time")       \
   X(kRequestsFull, "a write was refused, for too many requests were remembered")                 \
   X(kRequestDropped, "a request was forgotten, for its window had passed")                       \
   X(kRequestKept, "a request was kept longer, for a replica lacked its write")                   \
@@ -325,6 +327,9 @@
   X(kForwardForgetsRequest, "a forwarded write does not say which request it is")               \
   X(kPageForgetsRequests, "a page does not name the requests of its dots")                      \
   X(kLaterAttemptCounts, "an attempt that is made late hides what was written since the first") \
+  X(kAbandonedTimeTrusted, "an abandoned attempt makes an earlier write undo the retry")        \
+  X(kRetryNotOrdered, "a retry is answered for an attempt that has lost to an earlier write")   \
+  X(kLeastDotCounts, "the node that has failed may be the one that must undo a duplicate")      \
   X(kAttemptTakesNumbers, "a second attempt at a max is removed with all that it had seen")     \
   X(kDeleteTakesOneAttempt, "a delete of one attempt leaves the other")                         \
   X(kDuplicateKept, "what a request has added twice stays so")                                  \

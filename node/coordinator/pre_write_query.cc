@@ -4,6 +4,7 @@
 
 #include "node/base/simulation.h"
 #include "node/coordinator/join_answers.h"
+#include "node/coordinator/retry_order.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -86,6 +87,11 @@ absl::StatusOr<WriteAnswer> answer_query(const Replica& replica, const storage::
   if (!object.ok()) return object.status();
   answer.after = std::max(replica.state().floor, greatest_hlc(*object));
   answer.versions = dots_of(*object);
+  if (query.order.has_value() && query.id.has_value()) {
+    const auto attempts = replica.find_attempts(view, *query.id);
+    if (!attempts.ok()) return attempts.status();
+    answer.order = report_order(replica, *object, *attempts, *query.order);
+  }
   if (query.wants_state)
     answer.state = describe_key(replica, *std::move(object), storage::policy_of(query.key));
   return answer;
@@ -115,7 +121,15 @@ PreWriteQuery::PreWriteQuery(const PeerStates& peer_states, const Replica& here,
   wants_all_ = (message_.id.has_value() && !write.is_first_attempt) || needs_floor;
   if (!wants_all_ && !message_.wants_state) return;
 
-  if (needs_floor || message_.wants_state) message_.key = write.key;
+  // Older releases may undo a retry in favour of the very writes that it would now be ordered after.
+  const bool needs_quorum = message_.id.has_value() && !write.is_first_attempt &&
+                            level_ != Level::kOne && peer_states.ring.format() >= kAttemptsFormat;
+  if (needs_quorum) {
+    answered_ = peer_states.quorum(partition_, level_);
+    answered_->acknowledge(peer_states.self);
+  }
+  if (needs_floor || message_.wants_state || (needs_quorum && policy.latest_wins()))
+    message_.key = write.key;
   silent_ = peers_to_ask();
   if (!silent_.empty() && message_.id.has_value()) KV_MARK(kRequestAsked);
   if (!silent_.empty() && needs_floor) KV_MARK(kFloorAsked);
@@ -129,6 +143,11 @@ PreWriteQuery::PreWriteQuery(const PeerStates& peer_states, const Replica& here,
 // LOCAL asks only this region, unless the session's writes have to be found elsewhere.
 std::vector<NodeIndex> PreWriteQuery::peers_to_ask() const {
   std::vector<NodeIndex> peers = peer_states_->reachable(partition_);
+  // While the partition moves, a quorum also needs the replicas that reads do not ask.
+  if (answered_.has_value())
+    for (const NodeIndex holder : peer_states_->ring.holders(partition_))
+      if (peer_states_->is_up(holder) && std::ranges::find(peers, holder) == peers.end())
+        peers.push_back(holder);
   std::erase(peers, peer_states_->self);
   Level reach = required_dots_.empty() ? level_ : Level::kAll;
   if (KV_PLANTED(kLocalQueriesFar)) reach = Level::kAll;
@@ -150,6 +169,7 @@ Instant PreWriteQuery::send(Step& step, std::uint64_t number) {
 void PreWriteQuery::on_answer(const Replica& here, NodeIndex from, const WriteAnswer& answer) {
   std::erase(silent_, from);
   latest_ = std::max(latest_, answer.after);
+  if (answered_.has_value()) answered_->acknowledge(from);
   if (!message_.wants_state) return;
   const bool is_ahead = !here.clock().covers(answer.versions);
   if (is_ahead) KV_MARK(kCoordinatorBehind);
@@ -180,7 +200,8 @@ bool PreWriteQuery::have_processed(const Replica& here, const Clock& dots) const
 PreWriteQuery::Verdict PreWriteQuery::verdict(const Replica& here, Instant now) const {
   if (peer_ahead_.has_value()) return Verdict::kCatchUp;
   const bool has_time = now < reject_at_;
-  if (!has_states(here, required_)) return has_time ? Verdict::kWait : Verdict::kTooFew;
+  if (!has_states(here, required_) || (answered_.has_value() && !answered_->suffices()))
+    return has_time ? Verdict::kWait : Verdict::kTooFew;
   if (!have_processed(here, required_dots_))
     return has_time && !silent_.empty() ? Verdict::kWait : Verdict::kStale;
   if (silent_.empty() || now >= proceed_at_) return Verdict::kWrite;

@@ -1,7 +1,8 @@
 // What a coordinator asks the other replicas before it makes a write. The replica here may lag
 // behind them, so some writes cannot rely on it alone:
 //
-// - A retry asks whether any replica knows its request id.
+// - A retry asks whether any replica knows its request id. Above ONE it needs the answers of a quorum,
+//   and where the latest write wins, it also asks which timestamp it must exceed.
 // - A write that depends on the key's current state asks for that state, from as many replicas as
 //   a read at its level would. These are conditional writes, and writes that remove or replace
 //   "whatever is there" in a bucket of a causal policy.
@@ -59,6 +60,10 @@ class PreWriteQuery {
   Hlc latest() const { return latest_; }
 
   // True if latest() includes every write of the key that was acknowledged at the write's level.
+  bool has_read_time() const {
+    return required_ > 0 || (answered_.has_value() && !message_.key.empty());
+  }
+  // True if observe() includes them, too.
   bool has_read_at_level() const { return required_ > 0; }
 
   // Joins the answers with what `here` holds now. None if the write relies on `here` alone.
@@ -78,8 +83,9 @@ class PreWriteQuery {
   WriteQuery message_;
 
   // The write is rejected unless these are met by `reject_at_`.
-  std::size_t required_ = 0;  // replicas that describe the key, this one included
-  Clock required_dots_;       // of the client's session
+  std::size_t required_ = 0;        // replicas that describe the key, this one included
+  Clock required_dots_;             // of the client's session
+  std::optional<Quorum> answered_;  // of a retry: the replicas that do not know its request
   Instant reject_at_;
 
   // The write waits for these until `proceed_at_`, and then goes on without them.

@@ -133,7 +133,8 @@ bool Writes::is_in_order(Step& step, PendingReorder reorder) {
   seen.context.add(lost.dot);
   again.token = std::move(seen);
   again.after = std::max(again.after, lost.hlc);
-  again.request.reset();  // which names the first dot
+  // The new dot is a further attempt of the request. Older releases expect one for each actor.
+  if (!again.attempt.is_described()) again.request.reset();
   const auto made = issue(step, again);
   if (!made.ok()) return false;
   KV_MARK(kOrderedAgain);

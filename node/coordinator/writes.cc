@@ -6,7 +6,6 @@
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/transferred_write.h"
 #include "node/resolution/sums.h"
 #include "node/storage/keys.h"
 
@@ -197,58 +196,6 @@ bool Writes::reject_if_late(Step& step, const Task& write) {
   return true;
 }
 
-// Answers the write if it has been made, as far as the replica here knows; or says why it cannot be
-// known.
-bool Writes::answer_known(Step& step, const Task& write) {
-  if (KV_PLANTED(kRequestIgnored)) return false;
-  if (!write.request.has_value()) return false;
-  const auto here = replicas_.find(write.partition);
-  if (here == replicas_.end() || here->second.is_corrupt()) return false;
-  const auto made = here->second.find_request(step.tx.view, *write.request);
-  if (!made.ok()) {
-    step.effects.warnings.push_back(absl::StrCat("request: ", made.status().ToString()));
-    reject(step, write,
-           absl::IsDataLoss(made.status()) ? absl::StatusCode::kUnavailable
-                                           : absl::StatusCode::kInternal,
-           absl::StrCat("the replica could not read what it knows of the request id: ",
-                        made.status().message()));
-    return true;
-  }
-  if (!made->has_value()) return false;
-  if ((*made)->id == *write.request) {
-    KV_MARK(kRequestKnown);
-    resume(step, write, **made);
-    return true;
-  }
-  reject(step, write, absl::StatusCode::kInvalidArgument,
-         absl::StrCat("this request id has made another write of this key (",
-                      to_string((*made)->dot), ") within the last ",
-                      request_limits_.window_ms / 60'000, " minutes; a new write needs a new id"));
-  return true;
-}
-
-// As if the first attempt had come now: whoever is known to have its dot counts.
-void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
-  Replica& here = replicas_.at(write.partition);
-  if (!here.clock().contains(made.dot)) process_transferred_write(step, here, write, {});
-  const bool disk = write.durability == Durability::kDisk;
-  Quorum quorum = peer_states_.quorum(write.partition, write.level, write.durability);
-  // The request may have come before what it has written.
-  if ((disk ? here.durable() : here.clock()).contains(made.dot))
-    quorum.acknowledge(peer_states_.self, write.durability);
-  for (const auto& [peer, clock] : here.peers())
-    if ((disk ? clock.durable : clock.applied).contains(made.dot))
-      quorum.acknowledge(peer, write.durability);
-  if (!quorum.suffices()) {
-    step.outbox.wants_sync |= !quorum.has(peer_states_.self);
-    const bool lacks_it = !here.clock().contains(made.dot);
-    for (const auto& [peer, clock] : here.peers())
-      if (!quorum.has(peer) && (lacks_it || quorum.is_counted(peer)))
-        step.outbox.exchanges.emplace_back(write.partition, peer);
-  }
-  wait_for(step, {Asker(write), made.hlc, std::move(quorum), write.deadline}, made.dot);
-}
-
 // Precondition: this node holds a replica, and may write.
 void Writes::execute(Step& step, Task write) {
   const Replica& here = replicas_.at(write.partition);
@@ -287,6 +234,7 @@ void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
 }
 
 void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answer) {
+  if (answer.order.has_value()) return on_order_answer(step, from, answer);
   const auto it = pre_writes_.find(answer.request);
   if (it == pre_writes_.end() || !it->second.query.has_value()) return;
   if (!answer.known) {
@@ -411,23 +359,30 @@ void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   }
   std::optional<ClientWrite> again;
   write.after = std::max(write.after, query.latest());
+  write.attempt = describe_attempt(peer_states_, write);
+  if (write.attempt.is_described() && storage::policy_of(write.key).latest_wins()) {
+    if (query.has_read_time())
+      write.attempt.follows = std::max(write.after, Hlc{1});
+    else if (write.level != Level::kOne)
+      write.attempt.coordinator = coordinator_hash(peer_states_.ring, peer_states_.self);
+  }
   if (may_be_superseded(write) && !query.has_read_at_level()) again = write;
   const auto observed = query.observe(it->second, step.tx, write);
   const auto made = observed.ok()
                         ? issue(step, write, observed->has_value() ? &**observed : nullptr)
                         : observed.status();
-  if (is_refusal(made.status().code()))
-    return reject(step, write, made.status().code(), std::string(made.status().message()));
-  if (!made.ok()) {
-    step.effects.warnings.push_back(absl::StrCat("write: ", made.status().ToString()));
-    return reject(step, write,
-                  absl::IsDataLoss(made.status()) ? absl::StatusCode::kUnavailable
-                                                  : absl::StatusCode::kInternal,
-                  absl::StrCat("the replica could not read the key: ", made.status().message()));
-  }
+  if (!made.ok()) return reject_failed(step, write, made.status());
   if (again.has_value()) again->expires_ms = made->expires.ms;
   wait_for(step, {Asker(write), made->hlc, own_quorum(write), write.deadline, std::move(again)},
            made->dot);
+}
+
+void Writes::reject_failed(Step& step, const Task& write, const absl::Status& why) {
+  if (is_refusal(why.code())) return reject(step, write, why.code(), std::string(why.message()));
+  step.effects.warnings.push_back(absl::StrCat("write: ", why.ToString()));
+  reject(step, write,
+         absl::IsDataLoss(why) ? absl::StatusCode::kUnavailable : absl::StatusCode::kInternal,
+         absl::StrCat("the replica could not read the key: ", why.message()));
 }
 
 absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write, const ObservedKey* observed) {
@@ -589,6 +544,11 @@ void Writes::on_new_ring(Step& step, const std::set<Partition>& changed) {
     Task write = pre_writes_.pop(pre_writes_.find(number)).write;
     if (!answer_known(step, write)) router_.route(step, *this, std::move(write));
   }
+  moved.clear();
+  for (const auto& [number, check] : order_checks_)
+    if (changed.contains(check.write.partition)) moved.push_back(number);
+  for (const std::uint64_t number : moved)
+    retry(step, order_checks_.pop(order_checks_.find(number)).write);
 }
 
 void Writes::on_peer_down(Step& step, NodeIndex peer) {
@@ -614,6 +574,9 @@ void Writes::expire(Step& step) {
     if (!try_finish_query(step, it))
       pre_writes_.set_deadline(it, it->second.query->send(step, it->first));
   }
+  for (auto it = order_checks_.first_due(now); it != order_checks_.end();
+       it = order_checks_.first_due(now))
+    check_order(step, it);
   for (auto it = pending_.first_due(now); it != pending_.end(); it = pending_.first_due(now)) {
     const Dot dot = it->first.first;
     const Pending pending = pending_.pop(it);

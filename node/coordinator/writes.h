@@ -9,7 +9,8 @@
 // wall clock is off (node/membership/skew_guard.h) issues no dot in a bucket of an ordered policy.
 //
 // pre_write_query.h has what the coordinator asks other replicas first; reorder.cc keeps clocks
-// from deciding which of two successive writes is later. Not thread-safe: one shard owns it.
+// from deciding which of two successive writes is later; known_requests.cc answers retries.
+// Not thread-safe: one shard owns it.
 #pragma once
 
 #include <algorithm>
@@ -21,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "node/base/hlc.h"
 #include "node/coordinator/pre_write_query.h"
+#include "node/coordinator/retry_order.h"
 #include "node/coordinator/router.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/step.h"
@@ -62,10 +64,11 @@ class Writes {
   void on_new_ring(Step& step, const std::set<Partition>& changed);
   void expire(Step& step);  // answers what is past its deadline
   Instant next_deadline() const {
-    return std::min(pending_.next_deadline(), pre_writes_.next_deadline());
+    return std::min(
+        {pending_.next_deadline(), pre_writes_.next_deadline(), order_checks_.next_deadline()});
   }
   std::size_t pending() const {
-    return pending_.size() + pre_writes_.size() + router_.forwarded(kKind);
+    return pending_.size() + pre_writes_.size() + order_checks_.size() + router_.forwarded(kKind);
   }
 
   // Why only writes that free disk space are taken; empty: all are.
@@ -128,6 +131,16 @@ class Writes {
 
   using PreWriteAt = DeadlineMap<std::uint64_t, PreWrite>::Iterator;
 
+  // A retry that waits to learn whether its request's earlier attempts are in order.
+  struct OrderCheck {
+    Task write;
+    RetryOrder order;
+    Instant deadline;  // when to ask again
+    std::int64_t interval_us;
+  };
+
+  using OrderCheckAt = DeadlineMap<std::uint64_t, OrderCheck>::Iterator;
+
   // The replica here that may coordinate, or null.
   const Replica* coordinator_here(Partition partition) const;
   // If these four say that the write cannot go on, they have answered it.
@@ -153,8 +166,14 @@ class Writes {
   void confirm(Step& step, NodeIndex node, Partition partition, const Clock& dots, bool durable,
                Counts counts);
 
+  // known_requests.cc
   bool answer_known(Step& step, const Task& write);
   void resume(Step& step, const Task& write, const storage::RequestRecord& made);
+  void on_order_answer(Step& step, NodeIndex from, const WriteAnswer& answer);
+  void check_order(Step& step, OrderCheckAt it);
+  void write_again(Step& step, OrderCheck check, const std::vector<StoredRequest>& attempts);
+  void reject_unreadable(Step& step, const Task& write, const absl::Status& why);
+
   // Ends the query if its verdict is there. Returns false if it goes on waiting.
   bool try_finish_query(Step& step, PreWriteAt it);
   void act_on_verdict(Step& step, Task write, const PreWriteQuery& query);
@@ -172,6 +191,7 @@ class Writes {
   bool is_skewed_for(Now now, const std::string& key) const;
   bool is_corrupt_here(Partition partition) const;
   void reject_corrupt(Step& step, const Task& write);
+  void reject_failed(Step& step, const Task& write, const absl::Status& why);  // of issue()
   void reject_skewed(Step& step, const Task& write);
   void reject(Step& step, const Task& write, absl::StatusCode code, const std::string& why);
   void answer(Step& step, const Asker& asker, const WriteResult& result, bool final,
@@ -188,6 +208,7 @@ class Writes {
   DeadlineMap<PendingKey, Pending> pending_;
   std::vector<PendingReorder> reorders_;
   DeadlineMap<std::uint64_t, PreWrite> pre_writes_;
+  DeadlineMap<std::uint64_t, OrderCheck> order_checks_;
 
   std::string low_disk_;
 };

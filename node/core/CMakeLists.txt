@@ -9,6 +9,7 @@ kv_test(epochs_test SRCS cluster_tests/epochs_test.cc TIMEOUT 180 DEPS kv_core_t
 kv_test(rollback_test SRCS cluster_tests/rollback_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(primaries_test SRCS cluster_tests/primaries_test.cc DEPS kv_core_testing)
 kv_test(lagging_coordinator_test SRCS cluster_tests/lagging_coordinator_test.cc DEPS kv_core_testing)
+kv_test(retries_test SRCS cluster_tests/retries_test.cc DEPS kv_core_testing)
 kv_test(region_link_test SRCS cluster_tests/link_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(lost_region_test SRCS cluster_tests/lost_region_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(command_order_test SRCS cluster_tests/command_order_test.cc TIMEOUT 180 DEPS kv_core_testing)

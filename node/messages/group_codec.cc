@@ -14,6 +14,7 @@ constexpr unsigned kReplacesBits = 3;
 constexpr unsigned kHasRequest = 4;
 constexpr unsigned kReplacesTime = 8;
 constexpr unsigned kHasNext = 16;
+constexpr unsigned kHasAttempt = 32;
 
 Clock::Run next_run(ByteReader& runs) {
   const Actor actor{runs.fixed64()};
@@ -58,7 +59,8 @@ void add_write(Group& group, const Delta& delta) {
   const bool replaces_time = delta.replaced_time.at.ms != 0;
   out.push_back(static_cast<char>(
       static_cast<unsigned>(replaces) | (delta.request.has_value() ? kHasRequest : 0) |
-      (replaces_time ? kReplacesTime : 0) | (delta.has_next ? kHasNext : 0)));
+      (replaces_time ? kReplacesTime : 0) | (delta.has_next ? kHasNext : 0) |
+      (delta.attempt.is_described() ? kHasAttempt : 0)));
   append_fixed64(out, delta.state);
   append_sized(out, delta.key);
   if (plain.has_value()) {
@@ -80,6 +82,7 @@ void add_write(Group& group, const Delta& delta) {
     append_fixed64(out, delta.request->name);
     append_fixed64(out, delta.request->digest);
   }
+  if (delta.attempt.is_described()) append_attempt(out, delta.attempt);
   if (replaces_time) {
     append_varint(out, static_cast<std::uint64_t>(delta.replaced_time.at.ms));
     append_fixed64(out, delta.replaced_time.by.id);
@@ -98,6 +101,7 @@ bool can_append(const Group& group, Dot last, const std::optional<Clock>& predec
   GroupWrite write{static_cast<Replaces>(flags & kReplacesBits), writes.fixed64(), writes.sized(),
                    writes.sized(), writes.sized()};
   if ((flags & kHasRequest) != 0) write.request = RequestId{writes.fixed64(), writes.fixed64()};
+  if ((flags & kHasAttempt) != 0) write.attempt = read_attempt(writes);
   if ((flags & kReplacesTime) != 0)
     write.replaced_time = {WallMs{static_cast<std::int64_t>(writes.varint())},
                            Actor{writes.fixed64()}};
@@ -108,7 +112,7 @@ bool can_append(const Group& group, Dot last, const std::optional<Clock>& predec
 absl::Status check_writes(const Group& group) {
   for (ByteReader writes(group.writes); !writes.at_end();) {
     const GroupWrite write = next_write(writes);
-    if (!writes.ok() || write.replaces > Replaces::kValue)
+    if (!writes.ok() || write.replaces > Replaces::kValue || !write.attempt.has_value())
       return absl::InvalidArgumentError("group: a write is cut short, or of an unknown kind");
     if (write.replaced_time.at.ms < 0 || write.replaced_time.at.ms > kMaxExpiresMs)
       return absl::InvalidArgumentError("group: a time is out of range");
@@ -132,6 +136,7 @@ Delta to_delta(const Group& group, const GroupWrite& write) {
               write.request,
               group.answered,
               group.is_bulk};
+  delta.attempt = write.attempt.value();
   for (ByteReader runs(write.context); !runs.at_end();) delta.context.append(next_run(runs));
   return delta;
 }

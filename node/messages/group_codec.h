@@ -1,10 +1,11 @@
 // The writes of a Group, one after another:
 //
 //   flags (1): what it replaces (2 bits, Replaces), whether it has a request (4),
-//              whether it replaces a time (8), whether its command has a further write (16)
+//              whether it replaces a time (8), whether its command has a further write (16),
+//              whether its attempt is described (32)
 //   Delta::state (8), storage key and ObjectRecord of its version (each behind its length)
 //   the runs of its context behind their length in bytes, each: actor (8), first and last counter
-//   name and digest of its request (8 each)
+//   name and digest of its request (8 each), and the attempt (node/storage/attempt.h)
 //   the time that it replaces, and its actor (8)
 //
 // Lengths, counters and times are varints, the rest is little-endian. Thread-safe.
@@ -32,6 +33,7 @@ struct GroupWrite {
   std::optional<RequestId> request{};
   KeyTime replaced_time{};
   bool has_next = false;  // Always false in the groups of releases before 0.4.0.
+  std::optional<Attempt> attempt = Attempt{};  // Absent if it is invalid: see check_writes().
 };
 
 void add_write(Group& group, const Delta& delta);

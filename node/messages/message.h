@@ -55,6 +55,7 @@ struct Delta {
   // Set if the key is transactional: the dots that a replica must have before it applies this write.
   // They travel in the write's group.
   std::optional<Clock> predecessors{};
+  Attempt attempt{};  // of `request`
   bool operator==(const Delta&) const = default;
 };
 
@@ -186,6 +187,7 @@ struct KeyWrite {
   Hlc ttl_origin{};
   Preference preference{};
   Hlc expired_before{};  // The writer knows that versions with earlier timestamps have expired.
+  Attempt attempt{};     // Of `request`. The coordinator sets it, so it is not forwarded either.
   bool operator==(const KeyWrite&) const = default;
 };
 
@@ -211,12 +213,30 @@ struct ForwardReply {
   bool operator==(const ForwardReply&) const = default;
 };
 
+// Asks about the order of a request that is already known (node/coordinator/retry_order.h).
+struct OrderQuestion {
+  Dot attempt;    // An attempt that the sender knows.
+  Attempt retry;  // The level at which the order is checked.
+  bool operator==(const OrderQuestion&) const = default;
+};
+
+// One replica's answer to an OrderQuestion.
+struct AttemptOrder {
+  // An upper limit for the key's timestamp when the replica first heard of the request, or the
+  // current one if it has not. Absent if the replica cannot tell.
+  std::optional<Hlc> before{};
+  Hlc latest{};             // The greatest timestamp among the key's versions.
+  bool needs_check = true;  // False if the replica knows an attempt that makes the check needless.
+  bool operator==(const AttemptOrder&) const = default;
+};
+
 // What a coordinator asks the other replicas before it makes a write.
 struct WriteQuery {
   std::uint64_t request = 0;
   std::optional<RequestId> id;  // is it known?
   std::string key;  // in storage; which time must a write of it be after? Empty: it is not asked
-  bool wants_state = false;  // the answer is to have a QueriedKey
+  bool wants_state = false;              // the answer is to have a QueriedKey
+  std::optional<OrderQuestion> order{};  // from format 4 on; it needs `id` and `key`
   bool operator==(const WriteQuery&) const = default;
 };
 
@@ -233,7 +253,8 @@ struct WriteAnswer {
   bool known = false;
   Hlc after{};       // of the key's versions, and of the tombstones that were dropped
   Clock versions{};  // dots of the key's versions
-  std::optional<QueriedKey> state{};  // if it was asked for; nodes before 0.4.0 send none
+  std::optional<QueriedKey> state{};    // if it was asked for; nodes before 0.4.0 send none
+  std::optional<AttemptOrder> order{};  // if it was asked for
   bool operator==(const WriteAnswer&) const = default;
 };
 

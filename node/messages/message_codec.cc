@@ -45,6 +45,7 @@ void encode(const Delta& delta, Record& out) {
   record->set_bulk(delta.is_bulk);
   record->set_has_next(delta.has_next);
   if (delta.request.has_value()) encode_id(*delta.request, record->mutable_request_id());
+  record->set_attempt(encode_attempt(delta.attempt));
 }
 
 void encode(const Group& group, Record& out) {
@@ -195,6 +196,10 @@ void encode(const WriteQuery& query, Record& out) {
   if (query.id.has_value()) encode_id(*query.id, out.mutable_write_query()->mutable_id());
   out.mutable_write_query()->set_key(query.key);
   out.mutable_write_query()->set_wants_state(query.wants_state);
+  if (!query.order.has_value()) return;
+  out.mutable_write_query()->set_attempt_actor(query.order->attempt.actor.id);
+  out.mutable_write_query()->set_attempt_counter(query.order->attempt.counter);
+  out.mutable_write_query()->set_retry(encode_attempt(query.order->retry));
 }
 
 void encode(const WriteAnswer& answer, Record& out) {
@@ -202,6 +207,11 @@ void encode(const WriteAnswer& answer, Record& out) {
   out.mutable_write_answer()->set_known(answer.known);
   out.mutable_write_answer()->set_after(answer.after.bits);
   encode_clock(answer.versions, out.mutable_write_answer()->mutable_versions());
+  if (const auto& order = answer.order; order.has_value()) {
+    out.mutable_write_answer()->set_latest(order->latest.bits);
+    if (order->before.has_value()) out.mutable_write_answer()->set_before(order->before->bits);
+    out.mutable_write_answer()->set_needs_check(order->needs_check);
+  }
   if (!answer.state.has_value()) return;
   storage::object_to_record(answer.state->object, out.mutable_write_answer()->mutable_object());
   encode_clock(answer.state->clock, out.mutable_write_answer()->mutable_clock());
@@ -484,6 +494,12 @@ class Reader {
     return take(storage::request_from_record(record));
   }
 
+  Attempt attempt(std::string_view bytes) {
+    const std::optional<Attempt> decoded = decode_attempt(bytes);
+    require(decoded.has_value(), "attempt: not a valid description");
+    return decoded.value_or(Attempt{});
+  }
+
   decltype(Message::body) words(CommandRequest request) {
     return take(decode_words(std::move(request)));
   }
@@ -543,6 +559,7 @@ Delta decode(Reader& in, const Record::Delta& record) {
   Delta delta{in.key(record.key()), in.version(record.version()), in.clock(record.context()),
               record.wants_durable()};
   if (record.has_request_id()) delta.request = decode_id(record.request_id());
+  delta.attempt = in.attempt(record.attempt());
   delta.answered = record.answered();
   delta.is_bulk = record.bulk();
   delta.has_next = record.has_next();
@@ -670,6 +687,9 @@ WriteQuery decode(Reader& in, const Record::WriteQuery& record) {
   WriteQuery query{record.request(), {}, {}, record.wants_state()};
   if (record.has_id()) query.id = decode_id(record.id());
   if (!record.key().empty()) query.key = in.key(record.key());
+  if (record.attempt_actor() != 0)
+    query.order = OrderQuestion{in.dot(record.attempt_actor(), record.attempt_counter()),
+                                in.attempt(record.retry())};
   return query;
 }
 
@@ -679,6 +699,10 @@ WriteAnswer decode(Reader& in, const Record::WriteAnswer& record) {
   if (record.has_object())
     answer.state =
         QueriedKey{in.object(record.object()), in.clock(record.clock()), record.in_sync()};
+  if (record.has_latest())
+    answer.order =
+        AttemptOrder{record.has_before() ? std::optional(in.hlc(record.before())) : std::nullopt,
+                     in.hlc(record.latest()), record.needs_check()};
   return answer;
 }
 

@@ -63,13 +63,22 @@ RequestId any_id() {
 }
 std::optional<RequestId> maybe_id() { return coin() ? std::optional(any_id()) : std::nullopt; }
 
+Attempt any_attempt() {
+  if (coin()) return {};
+  const auto any_hash = [] { return coin() ? *rc::gen::arbitrary<std::uint32_t>() : 0U; };
+  return {coin() ? Attempt::Kind::kFirst : Attempt::Kind::kRetry,
+          *rc::gen::element(Level::kOne, Level::kQuorum, Level::kAll, Level::kLocal), any_hash(),
+          any_hash(), coin() ? any_hlc() : Hlc{}};
+}
+
 std::vector<Item> any_items() {
   std::vector<Item> items;
   for (std::uint64_t i = up_to(3); i > 0; --i) {
     items.push_back({any_key(), any_object(), any_clock()});
     for (std::uint64_t j = up_to(2); j > 0; --j)
-      items.back().requests.push_back(
-          {any_id(), any_dot(), any_hlc(), *rc::gen::arbitrary<std::int64_t>()});
+      items.back().requests.push_back({any_id(), any_dot(), any_hlc(),
+                                       *rc::gen::arbitrary<std::int64_t>(), false, 0, 0,
+                                       any_attempt()});
   }
   return items;
 }
@@ -78,6 +87,7 @@ Delta any_delta() {
   Delta delta{any_key(), any_version(), any_clock(), coin(), maybe_id()};
   delta.context.add(delta.version.dot);
   delta.has_next = coin();
+  delta.attempt = any_attempt();
   return delta;
 }
 
@@ -238,12 +248,20 @@ decltype(Message::body) any_body(std::size_t kind) {
       return Repair{storage::storage_key(storage::default_bucket(), "k"), any_version(),
                     any_clock()};
     case 12:
-      return WriteQuery{up_to(9), coin() ? std::optional(any_id()) : std::nullopt,
-                        coin() ? storage::storage_key(storage::default_bucket(), "k") : "", coin()};
+      return WriteQuery{
+          up_to(9), coin() ? std::optional(any_id()) : std::nullopt,
+          coin() ? storage::storage_key(storage::default_bucket(), "k") : "", coin(),
+          coin() ? std::optional(OrderQuestion{any_dot(), any_attempt()}) : std::nullopt};
     case 13:
       return WriteAnswer{
-          up_to(9), coin(), any_hlc(), any_clock(),
-          coin() ? std::optional(QueriedKey{any_object(), any_clock(), coin()}) : std::nullopt};
+          up_to(9),
+          coin(),
+          any_hlc(),
+          any_clock(),
+          coin() ? std::optional(QueriedKey{any_object(), any_clock(), coin()}) : std::nullopt,
+          coin() ? std::optional(AttemptOrder{coin() ? std::optional(any_hlc()) : std::nullopt,
+                                              any_hlc(), coin()})
+                 : std::nullopt};
     case 34:
       return Retraction{any_key(), any_dot(), any_hlc(), any_clock()};
     case 14:

@@ -16,20 +16,50 @@ using storage::RequestRecord;
 
 namespace {
 
+// Returns the timestamp above which a write came after the request, by what its attempt `earlier` shows.
+//
+// An attempt that was abandoned before a quorum had checked its order may have a timestamp below that
+// of earlier writes. If `later` has read a quorum of that level without finding it, it had not been
+// acknowledged. So all that this quorum held came before the request, or was concurrent with it.
+Hlc end_of_earlier_writes(const RequestRecord& earlier, const RequestRecord& later) {
+  if (KV_PLANTED(kAbandonedTimeTrusted)) return earlier.hlc;
+  return earlier.attempt.overlaps(later.attempt) ? std::max(earlier.hlc, later.attempt.follows)
+                                                 : earlier.hlc;
+}
+
 // Classifies `request`, which has arrived for the first time. `known` are the stored records with
-// its name, ordered by dot.
+// its name, the one that counts first.
 void compare_attempts(Actor self, const Policy& policy, const RequestRecord& request,
                       const std::vector<StoredRequest>& known, IncomingRequests& requests) {
-  const RequestRecord* least = nullptr;
+  const RequestRecord* counting = nullptr;
   for (const RequestRecord& other : known) {
     if (other.id != request.id) continue;
-    if (least == nullptr) least = &other;
+    if (counting == nullptr) counting = &other;
     if (policy.is_ordered() && other.hlc < request.hlc && other.dot.actor != request.dot.actor)
-      requests.late.emplace_back(request.dot, other.hlc);
+      requests.late.emplace_back(request.dot, end_of_earlier_writes(other, request));
+    // If another actor's attempt counts, this actor has already undone its own.
+    if (counting->dot.actor == self && other.dot.actor == self)
+      requests.also_own.emplace_back(other.dot, request.dot);
   }
-  // An own attempt without the least dot has already been undone.
-  if (least != nullptr && least->dot.actor == self)
-    requests.also_own.emplace_back(least->dot, request.dot);
+}
+
+// Returns the record to store for an attempt that arrives at a replica which holds `held`.
+RequestRecord on_arrival(RequestRecord request, const Clock& processed, const Object& held) {
+  request.lost_to.reset();
+  if (request.attempt.is_described() && !processed.contains(request.dot))
+    request.lost_to = greatest_hlc(held) >= request.hlc ? greatest_hlc(held) : Hlc{};
+  return request;
+}
+
+// True if nothing counts in the counter but the addition of `amount` with this dot.
+bool holds_only(const Object& counter, Dot addition, std::int64_t amount) {
+  const Resets resets = resets_in(counter.versions);
+  return std::all_of(counter.versions.begin(), counter.versions.end(), [&](const Version& version) {
+    if (!is_value(version)) return true;
+    const FixedPoint taken =
+        takes_from(resets, version) ? resets.at(version.dot.actor).number : FixedPoint();
+    return version.dot == addition && sum_in(version).number - taken == FixedPoint(amount);
+  });
 }
 
 }  // namespace
@@ -37,7 +67,7 @@ void compare_attempts(Actor self, const Policy& policy, const RequestRecord& req
 absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
                                                    const RequestIndex& index,
                                                    const storage::ReplicaState& replica,
-                                                   const Item& item) {
+                                                   const Item& item, const Object& held) {
   IncomingRequests requests;
   requests.all = item.requests;
   for (const Version& version : item.object.versions)
@@ -54,13 +84,13 @@ absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
     if (!known.ok()) return known.status();
     if (std::none_of(known->begin(), known->end(),
                      [&](const RequestRecord& other) { return other.dot == request.dot; }))
-      requests.fresh.push_back(request);
+      requests.fresh.push_back(on_arrival(request, replica.clock, held));
     // Several versions of a strict key may archive one request, which was still made only once.
     if (request.is_strict) continue;
     if (!replica.clock.contains(request.dot))
       compare_attempts(replica.actor, policy, request, *known, requests);
     for (const StoredRequest& other : *known) {
-      bool is_earlier = request.dot < other.dot;
+      bool is_earlier = counts_before(request, other);
       if (KV_PLANTED(kDuplicatesAllTakenBack)) is_earlier = true;
       if (other.dot.actor == replica.actor && other.id == request.id && is_earlier &&
           (other.amount != 0 || policy.keeps_each()))
@@ -98,10 +128,14 @@ void Corrector::remove_deleted(const Object& before) {
   bool is_replaced_number = policy.takes_numbers() && !before.versions.empty();
   if (KV_PLANTED(kAttemptTakesNumbers)) is_replaced_number = false;
   if (is_replaced_number) return;
+  // If an own attempt goes only now, it was the other attempt that replaced it. An actor has several
+  // attempts if it has ordered its write again, and the request is gone only when all of them are.
+  Clock spared;
+  for (const auto& [own, other] : requests_.also_own)
+    if (dots_of(before).contains(own)) spared.add(other);
   for (const auto& [own, other] : requests_.also_own) {
+    if (spared.contains(other)) continue;
     const Clock held = dots_of(object_);
-    // If the own attempt goes only now, it was the other attempt that replaced it.
-    if (dots_of(before).contains(own)) continue;
     if (!held.contains(own) && held.contains(other)) issue({std::nullopt, Clock{other}});
   }
 }
@@ -125,10 +159,19 @@ void Corrector::undo(StoredRequest own, const RequestIndex& index, storage::Writ
         return dots.first == own.dot && counts(object_.versions, dots.second);
       });
   if (KV_PLANTED(kDeleteTakesOneAttempt)) is_elsewhere = false;
-  if (!counts(object_.versions, own.dot) && !is_elsewhere) return;
-  auto change = storage::policy_of(key_).admit(object_, next_dot_(), negative, nullptr);
+  const bool is_deleted = !counts(object_.versions, own.dot);
+  if (is_deleted && !is_elsewhere) return;
+  // A subtraction would bring a deleted counter back with the value 0.
+  const bool deletes_again =
+      is_deleted &&
+      std::any_of(requests_.also_own.begin(), requests_.also_own.end(), [&](const auto& dots) {
+        return dots.first == own.dot && holds_only(object_, dots.second, added);
+      });
+  auto change = storage::policy_of(key_).admit(
+      object_, next_dot_(), deletes_again ? std::nullopt : std::optional(negative), nullptr);
   if (!change.ok()) return;  // The sum has overflowed 64 bits.
-  issue(*std::move(change));
+  const WallMs expires = change->expires;
+  issue(*std::move(change), expires);
 }
 
 void Corrector::issue(Change change, WallMs expires) {

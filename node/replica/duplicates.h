@@ -1,13 +1,13 @@
 // Detects and undoes requests that were applied twice, as by both sides of a network partition.
 //
 // Each application is an *attempt* with its own dot. A counter has then counted twice, and a key with
-// siblings shows the value twice. The attempt with the least dot counts. The actor of any other
-// attempt undoes it by a new write, a *correction*, in the batch in which it learns of a lesser dot.
-// No other actor does so, and therefore the replicas need no agreement.
+// siblings shows the value twice. The earliest attempt counts (counts_before()). The actor of any
+// other attempt undoes it by a new write, a *correction*, in the batch in which it learns of an earlier
+// one. No other actor does so, and therefore the replicas need no agreement.
 //
-// A write that deleted or replaced one attempt is meant for all of them. Under an ordered policy the
-// earliest attempt counts: if a late attempt hides a newer write, the replica that held that write
-// repeats it. Under other policies, an actor that finds its own attempt gone removes the other one.
+// A write that deleted or replaced one attempt is meant for all of them. Under an ordered
+// policy, an attempt may hide a write that came after another attempt. The replica that held that write
+// then repeats it. Under other policies, an actor that finds its own attempt gone removes the other one.
 #pragma once
 
 #include <string>
@@ -26,19 +26,20 @@ struct IncomingRequests {
   // The records that arrive, ordered by dot. They include those that a new strict version archives.
   std::vector<storage::RequestRecord> all;
   std::vector<storage::RequestRecord> fresh;  // Those that are not stored yet.
-  // This actor's attempts that must be undone, because one with a lesser dot has arrived.
+  // This actor's attempts that must be undone, because an earlier one has arrived.
   std::vector<StoredRequest> superfluous;
-  // Pairs of this actor's attempt, which has counted so far, and an arriving one of that request.
+  // Pairs of an attempt of this actor, whose attempt has counted so far, and an arriving one of that request.
   std::vector<std::pair<Dot, Dot>> also_own;
-  // Under an ordered policy: arriving attempts, each with the timestamp of an earlier attempt.
+  // Under an ordered policy: arriving attempts, each with the timestamp above which it must not hide a write.
   std::vector<std::pair<Dot, Hlc>> late;
 };
 
-// Compares the item's request ids with the index. `replica` must not include the item's dots yet.
+// Compares the item's request ids with the index. `replica` must not include the item's dots yet,
+// and `held` is the key's object before the item is joined.
 absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
                                                    const RequestIndex& index,
                                                    const storage::ReplicaState& replica,
-                                                   const Item& item);
+                                                   const Item& item, const Object& held);
 
 // Returns the version of `before` that is newer than a request's first attempt, but loses to a late
 // attempt in `joined`. Returns null if there is none.

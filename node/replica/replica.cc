@@ -97,6 +97,14 @@ Hlc latest_seen(const Object& object, const KeyWrite& write, Hlc floor) {
   return seen;
 }
 
+// Returns the record of an attempt that is the key's latest write at this replica.
+storage::RequestRecord record_of_latest(const RequestId& id, Dot dot, Hlc hlc,
+                                        const Attempt& attempt) {
+  storage::RequestRecord record{.id = id, .dot = dot, .hlc = hlc, .attempt = attempt};
+  if (attempt.is_described()) record.lost_to = Hlc{};
+  return record;
+}
+
 // Resolves the versions by the key's policy, and journals those that an ordered policy drops.
 void resolve_and_journal(Conflicts& conflicts, Transaction& tx, const std::string& key,
                          std::vector<Version>& versions) {
@@ -467,8 +475,13 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
       awaited_peers_.empty() ? state_.floor : std::max(state_.floor, hlc.latest_elsewhere(wall));
   const Hlc seen = latest_seen(*object, write, floor);
   RequestOfWrite requests;
-  if (write.request.has_value())
-    requests.push_back({*write.request, dot, {}, amount_of(policy, write.value)});
+  if (write.request.has_value()) {
+    delta.attempt = write.attempt;
+    if (delta.attempt.has_checked_order())
+      delta.attempt.follows = std::max(seen, write.attempt.follows);
+    requests.push_back(record_of_latest(*write.request, dot, {}, delta.attempt));
+    requests.back().amount = amount_of(policy, write.value);
+  }
   auto change = policy.admit(seen_by_client, dot, std::move(write.value),
                              token.has_value() ? &token->context : nullptr);
   if (!change.ok()) return change.status();
@@ -615,7 +628,8 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   if (write.request.has_value()) {
     KV_MARK(kRequestCopied);
     entry.request = write.request->name;
-    RequestOfWrite requests{storage::RequestRecord{*write.request, plain.dot, plain.hlc}};
+    RequestOfWrite requests{
+        record_of_latest(*write.request, plain.dot, plain.hlc, write.attempt.value())};
     if (KV_PLANTED(kCopyForgetsRequest)) requests.clear();
     add_requests(tx, requests);
   }
@@ -650,7 +664,8 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
   if (!is_new.ok()) return is_new.status();
   RequestOfWrite requests;
   if (delta.request.has_value())
-    requests.push_back({*delta.request, delta.version.dot, delta.version.hlc});
+    requests.push_back(
+        record_of_latest(*delta.request, delta.version.dot, delta.version.hlc, delta.attempt));
   if (*is_new && !is_known && transfers.empty() && !is_installing() && has_seen_all(delta, *mine)) {
     Object object{{delta.version}, delta.context};
     mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object), requests);
@@ -708,7 +723,7 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
     auto object = read(tx.view, item.key);
     if (!object.ok()) return object.status();
     if (!item.requests.empty() || storage::is_strict(item.key)) {
-      auto found = classify_requests(tx.view, requests_, state_, item);
+      auto found = classify_requests(tx.view, requests_, state_, item, *object);
       if (!found.ok()) return record_if_corrupt(found.status());
       requests.emplace(mine.size(), *std::move(found));
     }
@@ -968,6 +983,14 @@ absl::StatusOr<std::optional<storage::RequestRecord>> Replica::find_request(
     const storage::View& view, const RequestId& id) const {
   auto found = requests_.find(view, id);
   if (!found.ok()) return record_if_corrupt(found.status());
+  return found;
+}
+
+absl::StatusOr<std::vector<StoredRequest>> Replica::find_attempts(const storage::View& view,
+                                                                  const RequestId& id) const {
+  auto found = requests_.named(view, id.name);
+  if (!found.ok()) return record_if_corrupt(found.status());
+  std::erase_if(*found, [&](const StoredRequest& each) { return each.id != id; });
   return found;
 }
 

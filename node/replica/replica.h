@@ -185,6 +185,9 @@ class Replica {
   // Returns the write that the request has made, as RequestIndex::find() does.
   absl::StatusOr<std::optional<storage::RequestRecord>> find_request(const storage::View& view,
                                                                      const RequestId& id) const;
+  // Returns all attempts of the request that this replica knows.
+  absl::StatusOr<std::vector<StoredRequest>> find_attempts(const storage::View& view,
+                                                           const RequestId& id) const;
 
   // ---- Transactional keys and atomic repair ---------------------------------------------------------
 

@@ -281,6 +281,7 @@ void request_to_record(const RequestRecord& request, v1::RequestRecord* out) {
   out->set_strict(request.is_strict);
   out->set_sum(request.sum);
   out->set_previous(request.previous);
+  out->set_attempt(encode_attempt(request.attempt));
 }
 
 absl::StatusOr<RequestRecord> request_from_record(const v1::RequestRecord& record) {
@@ -288,13 +289,16 @@ absl::StatusOr<RequestRecord> request_from_record(const v1::RequestRecord& recor
   if (record.counter() == 0 || record.counter() > kMaxCounter)
     return absl::InvalidArgumentError("request: counter out of range");
   if (record.hlc() >= kMaxHlc.bits) return absl::InvalidArgumentError("request: time out of range");
+  const std::optional<Attempt> attempt = decode_attempt(record.attempt());
+  if (!attempt.has_value()) return absl::InvalidArgumentError("request: invalid attempt");
   return RequestRecord{{record.name(), record.digest()},
                        {Actor{record.actor()}, record.counter()},
                        Hlc{record.hlc()},
                        record.amount(),
                        record.strict(),
                        record.sum(),
-                       record.previous()};
+                       record.previous(),
+                       *attempt};
 }
 
 std::string encode_request(const RequestRecord& request) {

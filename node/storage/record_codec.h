@@ -13,6 +13,7 @@
 #include "node/base/types.h"
 #include "node/causality/clock.h"
 #include "node/resolution/object.h"
+#include "node/storage/attempt.h"
 
 namespace kv {
 namespace v1 {
@@ -74,6 +75,10 @@ struct RequestRecord {
   bool is_strict = false;
   std::int64_t sum = 0;        // The result of an addition to a strict key.
   std::uint64_t previous = 0;  // The name of the preceding record of that version, or 0.
+  Attempt attempt{};
+  // Of a described attempt: the later timestamp that the key had at this replica when the attempt
+  // arrived, or 0 if it had none. Absent if the record came after its write. It is never sent.
+  std::optional<Hlc> lost_to{};
   bool operator==(const RequestRecord&) const = default;
 };
 

@@ -280,6 +280,7 @@ std::uint64_t Cluster::write(std::size_t node, const Place& place, std::optional
                      .token = std::move(options.token),
                      .condition = options.condition,
                      .ttl_ms = options.ttl_ms,
+                     .expires_ms = options.expires_ms,
                      .after = options.after,
                      .level = options.level,
                      .durability = options.durability,
@@ -288,7 +289,9 @@ std::uint64_t Cluster::write(std::size_t node, const Place& place, std::optional
                     id,
                     place.partition,
                     after_ms(now_, options.timeout_ms)};
+  if (options.sent_value.has_value()) std::swap(write.value, options.sent_value);
   write.request = checked_request_id(options.request_id, write).value();
+  if (options.sent_value.has_value()) std::swap(write.value, options.sent_value);
   write.is_first_attempt = options.is_first_attempt;
   if (nodes_[node].up)
     deliver(node, place.partition.value % nodes_[node].shards.size(), std::move(write));

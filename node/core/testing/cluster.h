@@ -78,7 +78,10 @@ struct WriteOptions {
   std::string request_id{};  // empty: none
   bool is_first_attempt = false;
   bool adds = false;
-  Clock session{};  // dots of the key's partition that the client's session has seen
+  Clock session{};              // dots of the key's partition that the client's session has seen
+  std::int64_t expires_ms = 0;  // as in KeyWrite
+  // What the client has sent, if the service has merged that into another value. The request id names it.
+  std::optional<std::string> sent_value{};
 };
 
 struct CommandOptions {  // as in ClientCommand

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <tuple>
 
 #include "absl/container/inlined_vector.h"
 #include "node/base/check.h"
@@ -110,6 +111,14 @@ absl::StatusOr<std::size_t> rebuild_filter(const storage::View& view, Partition 
 
 }  // namespace
 
+bool counts_before(const RequestRecord& a, const RequestRecord& b) {
+  if (KV_PLANTED(kLeastDotCounts)) return a.dot < b.dot;
+  const auto rank = [](const RequestRecord& each) {
+    return std::tuple(each.attempt.kind, each.attempt.is_described() ? each.hlc : Hlc{}, each.dot);
+  };
+  return rank(a) < rank(b);
+}
+
 RequestIndex::RequestIndex(Partition partition, std::uint64_t size)
     : partition_(partition), size_(size), is_ready_(size == 0) {}
 
@@ -153,8 +162,7 @@ absl::StatusOr<std::vector<StoredRequest>> RequestIndex::named(const storage::Vi
                                     });
     if (!status.ok()) return status;
   }
-  std::sort(requests.begin(), requests.end(),
-            [](const StoredRequest& a, const StoredRequest& b) { return a.dot < b.dot; });
+  std::sort(requests.begin(), requests.end(), counts_before);
   return requests;
 }
 

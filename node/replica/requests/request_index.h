@@ -46,6 +46,11 @@ struct RequestClocks {
   std::optional<Bounds> majority{};
 };
 
+// True if `a` counts rather than `b`, another attempt of the same request. The earlier attempt counts,
+// as far as the records tell. So a duplicate is undone by the node of the retry, and not by the node
+// that has just failed. Attempts from before format 4 come first, in the order of their dots.
+bool counts_before(const storage::RequestRecord& a, const storage::RequestRecord& b);
+
 class RequestIndex {
  public:
   // `size` is the number of records that are already stored.
@@ -63,14 +68,14 @@ class RequestIndex {
   // Reads the list of generations, unless that has been done. Every lookup does so, too.
   absl::Status ready(const storage::View& view) const;
 
-  // Returns all records with this name, ordered by dot.
+  // Returns all records with this name, ordered by counts_before().
   absl::StatusOr<std::vector<StoredRequest>> named(const storage::View& view,
                                                    std::uint64_t name) const;
   // Returns the record with this name and dot, or nullopt.
   absl::StatusOr<std::optional<storage::RequestRecord>> get(const storage::View& view,
                                                             std::uint64_t name, Dot dot) const;
   // Returns the write that the request has made, or nullopt. If it was made several times, returns
-  // the one that counts, which has the least dot. If the name is known only with another digest,
+  // the one that counts. If the name is known only with another digest,
   // returns that record.
   absl::StatusOr<std::optional<storage::RequestRecord>> find(const storage::View& view,
                                                              const RequestId& id) const;

@@ -220,6 +220,21 @@ TEST_F(RequestIndexTest, IdsOfStrictKeysExpireOnlyByTheClocksOfAMajority) {
   EXPECT_EQ(index_.size(), 0U);
 }
 
+TEST_F(RequestIndexTest, AttemptsWithAndWithoutADescriptionAreStoredSideBySide) {
+  std::vector<storage::RequestRecord> records{record(1), record(2), record(3), record(4)};
+  records[0].amount = records[1].amount = -5;
+  records[1].attempt = {Attempt::Kind::kRetry, Level::kLocal, 7, 0, Hlc{9}};
+  records[2].attempt = records[3].attempt = {Attempt::Kind::kFirst, Level::kAll, 0, 0xffff'ffff};
+  records[2].lost_to = Hlc{};
+  records[3].lost_to = Hlc{kMaxHlc.bits - 1};
+  Transaction tx{view(), batch_, clocks_.wall};
+  ASSERT_TRUE(index_.add_missing(tx, records).ok());
+  commit();
+  restart();
+  for (const storage::RequestRecord& each : records)
+    EXPECT_EQ(index_.find(view(), each.id).value(), each);
+}
+
 TEST_F(RequestIndexTest, ADamagedListIsNotTakenForAnEmptyOne) {
   add(1, 1);
   batch_.put(storage::Family::kMeta, storage::generations_key(Partition{0}), "rubbish");

@@ -15,10 +15,19 @@ namespace {
 
 // A value is sealed, and omits what the key says. It has the digest and the timestamp, followed by
 // nothing, by a counter's amount, or by the sum and the link of a strict key. Each takes 8 bytes.
+//
+// From format 4 on, this bit may be set in the timestamp, which never uses it. The timestamp is then
+// followed by the attempt, and by a varint that is `lost_to` plus one, or 0 if that is absent.
+constexpr std::uint64_t kHasAttempt = kMaxHlc.bits;
+
 std::string encode_generation_record(const RequestRecord& request) {
   std::string value(kSealBytes, '\0');
   append_fixed64(value, request.id.digest);
-  append_fixed64(value, request.hlc.bits);
+  append_fixed64(value, request.hlc.bits | (request.attempt.is_described() ? kHasAttempt : 0));
+  if (request.attempt.is_described()) {
+    append_attempt(value, request.attempt);
+    append_varint(value, request.lost_to.has_value() ? request.lost_to->bits + 1 : 0);
+  }
   if (request.is_strict) {
     append_fixed64(value, static_cast<std::uint64_t>(request.sum));
     append_fixed64(value, request.previous);
@@ -34,7 +43,14 @@ absl::StatusOr<RequestRecord> decode_generation_record(std::string_view position
   ByteReader in(unseal(value).value_or(""));
   RequestRecord request{};
   request.id.digest = in.fixed64();
-  request.hlc = Hlc{in.fixed64()};
+  const std::uint64_t time = in.fixed64();
+  request.hlc = Hlc{time & ~kHasAttempt};
+  if ((time & kHasAttempt) != 0) {
+    const std::optional<Attempt> attempt = read_attempt(in);
+    if (!attempt.has_value()) return absl::DataLossError("request record: its attempt is invalid");
+    request.attempt = *attempt;
+    if (const std::uint64_t lost_to = in.varint(); lost_to != 0) request.lost_to = Hlc{lost_to - 1};
+  }
   request.is_strict = in.left() > sizeof request.amount;
   if (request.is_strict) {
     request.sum = static_cast<std::int64_t>(in.fixed64());
