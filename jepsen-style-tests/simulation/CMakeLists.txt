@@ -6,7 +6,7 @@ kv_library(kv_simulation SRCS commands.cc coverage.cc layout.cc plan.cc plan_one
                 plan_regions_redis.cc judges/field_uses.cc judges/merge_table.cc judges/region_clients.cc judges/region_uses.cc
                 judges/additions.cc judges/client_history.cc judges/client_session.cc judges/one_database.cc judges/redis_clients.cc judges/skew.cc judges/true_time.cc judges/strict_clients.cc judges/survivors.cc watch/cluster_watcher.cc watch/watchers.cc
            DEPS kv_core_testing_sim kv_feed_sim kv_checkers kv_workloads PRIVATE_DEPS kv_simulation_sequential kv_proto_records nlohmann_json::nlohmann_json absl::str_format)
-kv_library(kv_simulation_sequential SRCS sequential/core_api.cc sequential/run_sequential.cc DEPS kv_core_testing_sim kv_sequential)
+kv_library(kv_simulation_sequential SRCS sequential/core_api.cc sequential/retrying_client.cc sequential/run_sequential.cc DEPS kv_core_testing_sim kv_sequential)
 kv_binary(simulate SRCS main.cc DEPS kv_simulation CLI11::CLI11)
 target_compile_definitions(simulate PRIVATE KV_TRANSCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/transcripts"
                                             KV_PROTOS="${PROJECT_SOURCE_DIR}/proto/kv/v1"

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -302,6 +303,8 @@ class Oracle {
   // Whether a request may have been forgotten by now: the window is short, or some clock has gone far.
   bool may_forget_requests() const;
   bool may_have_transferred() const;
+  // Whether a request on the key may count twice for good, as docs/design/request-ids.md allows.
+  bool may_keep_duplicate(const std::string& storage_key);
   void compare(std::size_t node, Partition partition);
   [[gnu::cold]] void violate(Check check, std::string text) {
     violations_.add(check, now_ms(), std::move(text));
@@ -334,7 +337,12 @@ class Oracle {
   std::int64_t greatest_offset_ms_ = INT64_MIN;  // of a wall clock from virtual time, ever
   std::int64_t least_offset_ms_ = INT64_MAX;
   std::map<std::uint64_t, std::vector<Dot>> dots_of_request_;  // by RequestId::name
-  std::map<Dot, std::uint64_t> request_of_;
+  struct MadeAttempt {
+    std::uint64_t request;  // its name
+    std::string key;
+    std::tuple<Attempt::Kind, Hlc, Dot> rank;  // the least one of a request is to count
+  };
+  std::map<Dot, MadeAttempt> attempts_;
   std::set<Dot> made_again_;  // by replicas themselves: their values had been written before
   bool has_redis_keys_ = false;
   bool renewed_an_actor_ = false;

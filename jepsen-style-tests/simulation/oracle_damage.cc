@@ -83,7 +83,7 @@ void Oracle::left(std::size_t node, Partition partition) {
       return;
     }
     if (storage::is_strict(*written->second.key->name) ||
-        (!request_of_.contains(dot) && is_copy(written->second)))
+        (!attempts_.contains(dot) && is_copy(written->second)))
       dispensable.add(dot);
   });
   alone = alone.minus(dispensable);

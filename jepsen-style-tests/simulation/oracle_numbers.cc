@@ -41,20 +41,45 @@ bool Oracle::may_have_transferred() const {
 
 // In an ordered bucket a read may have brought a version alone. A dot whose commit failed is issued again, to another write.
 void Oracle::check_request(const Delta& delta) {
-  if (const auto failed = request_of_.extract(delta.version.dot); !failed.empty())
-    std::erase(dots_of_request_[failed.mapped()], delta.version.dot);
+  if (const auto failed = attempts_.extract(delta.version.dot); !failed.empty())
+    std::erase(dots_of_request_[failed.mapped().request], delta.version.dot);
   if (!delta.request.has_value()) return;
   std::vector<Dot>& made = dots_of_request_[delta.request->name];
   const auto issuer = issuers_.find(delta.version.dot.actor);
   const bool excused = issuer == issuers_.end() || may_forget_requests() ||
                        may_have_transferred() || storage::policy_of(delta.key).is_ordered();
+  // Where the latest write wins, a write that is ordered again replaces its earlier attempt.
+  const bool may_replace =
+      delta.attempt.is_described() && storage::policy_of(delta.key).latest_wins();
   for (const Dot dot : made)
-    if (!excused && mirror(issuer->second, partition_of(delta.key)).clock.contains(dot))
+    if (!excused && !(may_replace && delta.context.contains(dot)) &&
+        mirror(issuer->second, partition_of(delta.key)).clock.contains(dot))
       violate(Check::kRequestOnce,
               absl::StrCat("n", issuer->second + 1, " had processed ", to_string(dot), " and made ",
                            to_string(delta.version.dot), " of the same request"));
   made.push_back(delta.version.dot);
-  request_of_[delta.version.dot] = delta.request->name;
+  const Hlc time = delta.attempt.is_described() ? delta.version.hlc : Hlc{};
+  attempts_[delta.version.dot] = {
+      delta.request->name, delta.key, {delta.attempt.kind, time, delta.version.dot}};
+}
+
+// Only the actor of a later attempt can undo it. So it excuses nothing if the actor of the earliest
+// attempt is gone. A change of the members retires actors that the mirrors do not follow.
+bool Oracle::may_keep_duplicate(const std::string& storage_key) {
+  if (may_forget_requests() || lost_a_disk_ || reached(simulation::Mark::kLogCut) > cuts_before_)
+    return true;
+  if (!renewed_an_actor_) return false;
+  if (cluster_->has_reformed()) return true;
+  return std::ranges::any_of(attempts_, [&](const auto& entry) {
+    const Actor actor = entry.first.actor;
+    const MadeAttempt& made = entry.second;
+    const auto is_earlier = [&](Dot other) { return attempts_.at(other).rank < made.rank; };
+    if (made.key != storage_key || std::ranges::none_of(dots_of_request_[made.request], is_earlier))
+      return false;
+    const auto issuer = issuers_.find(actor);
+    return issuer == issuers_.end() ||
+           mirror(issuer->second, partition_of(storage_key)).actor != actor;
+  });
 }
 
 void Oracle::acknowledged_number(const std::string& storage_key, std::int64_t number) {
@@ -93,8 +118,7 @@ void Oracle::check_numbers() {
     const std::int64_t number = number_shown(key, first_replica(partition_of(key))).to_int64();
     const bool sum = storage::policy_of(key).name() == "counter";
     const std::int64_t least = sum ? numbers.acknowledged_sum : numbers.acknowledged_max;
-    // Who took a new actor cannot take back what its old one had added twice.
-    const bool once = !may_forget_requests() && !may_have_transferred();
+    const bool once = !may_keep_duplicate(key);
     const std::int64_t most = !sum   ? numbers.sent_max
                               : once ? numbers.sent_sum
                                      : numbers.attempted_sum;
@@ -123,9 +147,9 @@ void Oracle::check_counters() {
 
 // The value of a put that was sent several times is there once.
 void Oracle::check_repeated_puts() {
-  if (lost_something_ || may_forget_requests() || may_have_transferred()) return;
+  if (lost_something_) return;
   for (const OfKey* key : stored_keys()) {
-    if (!storage::policy_of(*key->name).keeps_each()) continue;
+    if (!storage::policy_of(*key->name).keeps_each() || may_keep_duplicate(*key->name)) continue;
     const std::size_t first = cluster_->ring().replicas(key->partition).front().value;
     const Object object = cluster_->object(first, {*key->name, key->partition});
     std::set<std::string> values;

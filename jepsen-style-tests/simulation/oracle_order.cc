@@ -21,7 +21,9 @@ void Oracle::check_value(const OfKey& key, const Delta& delta) {
     const bool was_hidden = std::count_if(key.issued.begin(), key.issued.end(), [&](Hlc other) {
                               return other >= written.second && other < delta.version.hlc;
                             }) > 1;
-    if (was_hidden && !delta.request.has_value()) made_again_.insert(delta.version.dot);
+    // From format 4 on, the new dot keeps the request id.
+    if (was_hidden && (!delta.request.has_value() || delta.attempt.is_described()))
+      made_again_.insert(delta.version.dot);
   }
   fate->second.issued.emplace_back(delta.version.dot, delta.version.hlc);
   const Instant until = fate->second.until;

@@ -34,6 +34,24 @@ TEST(SequentialClient, UsesEveryOperationOfEveryPolicy) {
   }
 }
 
+TEST(SequentialClient, SendsExpiryTimesAndKeepsThemInAModify) {
+  Generator generator({.has_absolute_expiry = true});
+  std::size_t absolute = 0;
+  std::size_t kept = 0;
+  for (const Step& step : make_steps(1, 20)) {
+    const Operation operation = generator.next(step);
+    generator.on_answer(step, operation,
+                        {.values = {"a", "b"}, .token = "token", .expires_ms = {9, 7}});
+    absolute += operation.is_ttl_absolute ? 1U : 0U;
+    if (operation.kept_expiry_ms == 0) continue;
+    ++kept;
+    EXPECT_EQ(operation.kept_expiry_ms, 9);
+    EXPECT_EQ(operation.condition, "if_current");
+  }
+  EXPECT_GT(absolute, 0U);
+  EXPECT_GT(kept, 0U);
+}
+
 TEST(SequentialClient, FailsOnAServerThatStoresNothing) {
   const Report report = run_client(make_steps(1, 1), {}, [](const Operation&) { return Answer{}; });
   EXPECT_THAT(report.violation, testing::HasSubstr("but one server gives"));

@@ -64,6 +64,20 @@ std::string choose_value(Rng& rng, const Operation& operation) {
   return absl::StrCat(operation.number);
 }
 
+void choose_modifying_write(Rng& rng, const Token& read, Operation& operation) {
+  const bool has_value = !read.values.value().empty();
+  operation.verb = has_value && one_in(rng, 5) ? Verb::kDelete : Verb::kPut;
+  operation.token = read;
+  operation.condition = has_value ? "if_current" : "if_absent";
+}
+
+// A key keeps its latest expiry time, unless one of its values has none or its bucket has a TTL.
+std::int64_t expiry_to_keep(const Operation& get, const Answer& answer) {
+  if (answer.expires_ms.empty() || get.bucket.ttl_ms > 0) return 0;
+  const auto [first, last] = std::ranges::minmax(answer.expires_ms);
+  return first == 0 ? 0 : last;
+}
+
 bool takes_ttl(const Operation& operation) {
   return operation.verb == Verb::kPut && !operation.removes() && operation.policy() != "max" &&
          operation.policy() != "min";
@@ -95,7 +109,8 @@ std::vector<Step> make_steps(std::uint64_t seed, std::size_t rounds) {
   for (std::size_t visit = 0; visit < rounds * buckets; ++visit) {
     const std::size_t bucket = visit % buckets;
     const auto key = static_cast<std::uint32_t>(bucket + buckets * rng.below(kKeysPerBucket));
-    const std::int64_t most = all_buckets()[bucket].policy == "map" ? 50 : 20;
+    const std::string& name = all_buckets()[bucket].name;
+    const std::int64_t most = name == "map" || name == "lww" ? 50 : 20;
     for (std::int64_t left = rng.between(6, most); left > 0; --left)
       steps.push_back({key, rng.next()});
   }
@@ -108,7 +123,9 @@ Operation Generator::next(const Step& step) {
   Operation operation{.number = ++operations_,
                       .bucket = all_buckets()[step.key % all_buckets().size()]};
   operation.address.key = absl::StrCat(settings_.prefix, "k", step.key, ".", key.generation);
-  if (one_in(rng, 15)) {
+  if (key.modifies.has_value()) {
+    choose_modifying_write(rng, key.tokens.back(), operation);
+  } else if (one_in(rng, 15)) {
     operation.verb = Verb::kScan;
     operation.prefix = settings_.prefix;
     if (!one_in(rng, 3)) operation.address.key.clear();
@@ -121,6 +138,10 @@ Operation Generator::next(const Step& step) {
   operation.value = choose_value(rng, operation);
   if (takes_ttl(operation) && one_in(rng, 3))
     operation.ttl_ms = one_in(rng, 3) ? kLongTtlMs : kShortTtlMs;
+  operation.is_ttl_absolute =
+      operation.ttl_ms > 0 && settings_.has_absolute_expiry && one_in(rng, 3);
+  if (takes_ttl(operation) && operation.ttl_ms == 0)
+    operation.kept_expiry_ms = key.modifies.value_or(0);
   choose_route(rng, operation);
   if (key.expires_soon && one_in(rng, 4))
     operation.pause_ms = kShortTtlMs + settings_.tolerance.clocks_ms + 2;
@@ -144,6 +165,7 @@ void Generator::choose_route(Rng& rng, Operation& operation) const {
 
 void Generator::on_answer(const Step& step, const Operation& operation, const Answer& answer) {
   Key& key = keys_[step.key];
+  key.modifies.reset();
   if (answer.is_unknown) key = Key{key.generation + 1, {}, false};
   if (operation.pause_ms > 0) key.expires_soon = false;
   if (answer.code != "OK") return;
@@ -156,6 +178,8 @@ void Generator::on_answer(const Step& step, const Operation& operation, const An
     token.read_at = operation.number;
     token.values = answer.values;
     std::sort(token.values->begin(), token.values->end());
+    if (operation.policy() != "counter" && step.seed % 3 == 0)
+      key.modifies = expiry_to_keep(operation, answer);
   } else {
     token.writes.insert(operation.number);
     token.values = operation.removes() ? std::optional(Values{}) : std::nullopt;

@@ -1,5 +1,6 @@
 // Chooses the operations of a sequential client: all that each policy offers, with fresh and stale
-// tokens, conditions and TTLs, at changing nodes.
+// tokens, conditions and TTLs, at changing nodes. A `modify` is sent as the client libraries send it:
+// a get, and then a conditional write with its token that keeps the key's expiry time.
 #pragma once
 
 #include <map>
@@ -27,6 +28,7 @@ struct Settings {
   bool in_session = false;  // at ONE in a session, instead of at QUORUM and ALL
   std::string prefix{};     // of all keys; nobody else may write such keys
   Tolerance tolerance{};
+  bool has_absolute_expiry = false;  // The transport can read and send expiry times.
 };
 
 class Generator {
@@ -41,6 +43,8 @@ class Generator {
     std::uint32_t generation = 0;  // the client takes a new key after an unknown outcome
     std::vector<Token> tokens;     // the latest few
     bool expires_soon = false;
+    // Set if the latest token is that of a `modify`: the expiry time to keep, or 0.
+    std::optional<std::int64_t> modifies{};
   };
 
   void choose_route(Rng& rng, Operation& operation) const;

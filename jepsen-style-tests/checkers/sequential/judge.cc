@@ -97,7 +97,7 @@ std::string Judge::check_write(const Operation& write, const Answer& answer) {
     for (const Cell& view : views_of(cell, answer)) {
       for (const std::string& code : codes_for(view, write)) {
         const bool is_ok = code == "OK";
-        const Cell after = is_ok ? after_write(view, write, expiry_of(write, answer)) : cell;
+        const Cell after = is_ok ? after_write(view, write, expiry_of(view, write, answer)) : cell;
         const std::string outcome =
             outcome_text(code, is_ok && returns_sum ? values_of(after, "strict") : Values{});
         expected.insert(outcome);
@@ -126,13 +126,24 @@ void Judge::clear(const Operation& operation, const Answer& answer) {
   }
 }
 
-Expiry Judge::expiry_of(const Operation& write, const Answer& answer) const {
-  const std::int64_t ttl_ms = write.ttl_ms > 0 ? write.ttl_ms : write.bucket.ttl_ms;
-  if (ttl_ms == 0) return {};
+Expiry Judge::expiry_of(const Cell& before, const Operation& write, const Answer& answer) const {
   const std::int64_t late_ms =
       tolerance_.clocks_ms + (write.policy() == "strict" ? tolerance_.strict_delay_ms : 0);
-  return {answer.sent_ms + ttl_ms - tolerance_.clocks_ms,
-          answer.is_unknown ? INT64_MAX : answer.received_ms + ttl_ms + late_ms};
+  // A value whose expiry time passes while it is being written ends at once.
+  const std::int64_t written_ms = answer.is_unknown ? INT64_MAX : answer.received_ms + late_ms;
+  if (write.kept_expiry_ms != 0) {
+    Expiry kept{0, written_ms};
+    for (const Stored& each : before.stored)
+      kept = {std::max(kept.earliest_ms, each.expiry.earliest_ms),
+              std::max(kept.latest_ms, each.expiry.latest_ms)};
+    return kept;
+  }
+  const std::int64_t ttl_ms = write.ttl_ms > 0 ? write.ttl_ms : write.bucket.ttl_ms;
+  if (ttl_ms == 0) return {};
+  const std::int64_t earliest_ms = answer.sent_ms + ttl_ms - tolerance_.clocks_ms;
+  if (write.is_ttl_absolute)
+    return {earliest_ms, std::max(answer.sent_ms + ttl_ms + late_ms, written_ms)};
+  return {earliest_ms, answer.is_unknown ? INT64_MAX : written_ms + ttl_ms};
 }
 
 }  // namespace kv::sequential

@@ -27,7 +27,7 @@ class Judge {
   std::string check_rows(const Operation& read, const Answer& answer);
   std::string check_write(const Operation& write, const Answer& answer);
   void clear(const Operation& operation, const Answer& answer);
-  Expiry expiry_of(const Operation& write, const Answer& answer) const;
+  Expiry expiry_of(const Cell& before, const Operation& write, const Answer& answer) const;
 
   Tolerance tolerance_;
   std::map<std::string, std::map<Address, Possible>> buckets_;

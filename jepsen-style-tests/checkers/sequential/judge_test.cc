@@ -101,6 +101,17 @@ TEST_F(OneServer, TheFirstWriteWinsUntilItExpires) {
   EXPECT_EQ(codes({.verb = Verb::kPut}), Values{"OK"});
 }
 
+TEST_F(OneServer, AModifiedValueKeepsItsExpiry) {
+  put("a", 100);
+  pass(60);
+  Operation modify = put_if_current(read_token({"a"}));
+  modify.kept_expiry_ms = 12'345;  // The judge knows the time from the put, and ignores this one.
+  did(modify);
+  must_read({"9"});
+  pass(60);
+  must_read({});
+}
+
 TEST_F(OneServer, AFalseFlagIsAbsent) {
   use("flag");
   const Operation create{.verb = Verb::kPut, .value = "true", .condition = "if_absent"};

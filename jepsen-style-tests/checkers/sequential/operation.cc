@@ -28,6 +28,8 @@ std::string to_string(const Operation& operation, const Answer& answer) {
       to_string(operation.address));
   if (!operation.value.empty()) absl::StrAppend(&text, " '", operation.value, "'");
   if (operation.ttl_ms > 0) absl::StrAppend(&text, " for ", operation.ttl_ms, " ms");
+  if (operation.is_ttl_absolute) absl::StrAppend(&text, " as a time");
+  if (operation.kept_expiry_ms != 0) absl::StrAppend(&text, " keeping the expiry");
   if (operation.limit > 0) absl::StrAppend(&text, " limit ", operation.limit);
   if (!operation.condition.empty()) absl::StrAppend(&text, " ", operation.condition);
   if (const auto& token = operation.token; token.has_value())

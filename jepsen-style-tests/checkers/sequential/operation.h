@@ -59,6 +59,9 @@ struct Operation {
   std::optional<Token> token{};
   std::string condition{};  // empty, "if_absent" or "if_current"
   std::int64_t ttl_ms = 0;
+  bool is_ttl_absolute = false;  // It is sent as the time at which it ends, by the client's clock.
+  // Of the put of a `modify`: the expiry time that its get has returned, which the value keeps.
+  std::int64_t kept_expiry_ms = 0;
   std::string prefix{};     // of a scan
   std::uint32_t limit = 0;  // of a scan; 0 means no limit
 
@@ -67,6 +70,8 @@ struct Operation {
   std::string level = "quorum";
   bool in_session = false;
   std::int64_t pause_ms = 0;  // before it is sent
+  std::string request_id{};
+  bool is_first_attempt = false;
 
   const std::string& policy() const { return address.type.empty() ? bucket.policy : address.type; }
   bool is_read() const { return verb == Verb::kGet || verb == Verb::kList || verb == Verb::kScan; }
@@ -90,6 +95,7 @@ struct Answer {
   std::string token{};
   std::int64_t sent_ms = 0;
   std::int64_t received_ms = 0;
+  std::vector<std::int64_t> expires_ms{};  // of a get: when each stored value expires, or 0
 
   // Whether the request failed for a reason that says nothing about the data.
   bool is_unserved() const {

@@ -45,10 +45,14 @@ sequential::Address address_of(const ReadItem& item, const Operation& operation)
 
 }  // namespace
 
-Answer CoreApi::send(const Operation& operation, std::int64_t timeout_ms) {
+Answer CoreApi::send(const Operation& operation, std::int64_t timeout_ms, bool is_lost) {
   timeout_ms_ = timeout_ms;
+  if (std::exchange(number_, operation.number) != operation.number)
+    first_sent_ = cluster_.wall(operation.node);
+  const Session before = session_;
   const Instant sent = cluster_.now();
   Answer answer = execute(operation);
+  if (is_lost) session_ = before;
   answer.sent_ms = sent.us / 1000;
   answer.received_ms = cluster_.now().us / 1000;
   return answer;
@@ -71,15 +75,21 @@ Answer CoreApi::get(const Operation& operation) {
   if (reply.code != absl::StatusCode::kOk) return status_of(reply);
   if (operation.in_session) note_read(place.partition, reply);
   const ReadItem& item = reply.items.at(0);
-  return {.values = values_in(item, operation), .token = make_token(item.token, item.key)};
+  Answer answer{.values = values_in(item, operation), .token = make_token(item.token, item.key)};
+  for (const Version& version : item.versions)
+    if (version.value.has_value()) answer.expires_ms.push_back(version.expires.ms);
+  return answer;
 }
 
-Answer CoreApi::write(const Operation& operation) {
+Answer CoreApi::write(const Operation& operation, std::optional<std::string> sent_value) {
   const Place place = place_of(operation);
   const bool is_strict = operation.policy() == "strict";
   WriteOptions options;
   options.level = level_of(operation);
   options.timeout_ms = timeout_ms_;
+  options.request_id = operation.request_id;
+  options.is_first_attempt = operation.is_first_attempt;
+  options.sent_value = std::move(sent_value);
   options.adds = is_strict && operation.verb == Verb::kAdd;
   if (operation.token.has_value())
     options.token = checked_token(operation.token->bytes, place.key).value();
@@ -91,6 +101,11 @@ Answer CoreApi::write(const Operation& operation) {
   if (!operation.removes()) {
     value = operation.value;
     options.ttl_ms = operation.ttl_ms > 0 ? operation.ttl_ms : operation.bucket.ttl_ms;
+    options.expires_ms =
+        operation.is_ttl_absolute ? first_sent_.ms + operation.ttl_ms : operation.kept_expiry_ms;
+    if (options.expires_ms != 0)
+      options.ttl_ms =
+          std::max<std::int64_t>(options.expires_ms - cluster_.wall(operation.node).ms, 1);
   }
 
   const std::uint64_t id = cluster_.write(operation.node, place, value, options);
@@ -116,9 +131,10 @@ Answer CoreApi::put_merged(Operation operation) {
   Answer read = get(operation);
   if (read.code != "OK") return read;
   if (read.values.empty()) return write(operation);
-  operation.value = sequential::merge_letters({read.values.front(), operation.value});
+  const std::string sent = operation.value;
+  operation.value = sequential::merge_letters({read.values.front(), sent});
   operation.token = sequential::Token{.bytes = read.token};
-  Answer written = write(operation);
+  Answer written = write(operation, sent);
   written.token.clear();
   return written;
 }

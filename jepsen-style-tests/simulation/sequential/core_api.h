@@ -12,13 +12,15 @@ class CoreApi {
  public:
   explicit CoreApi(Cluster& cluster) : cluster_(cluster) {}
 
-  // Lets time pass until the answer comes.
-  sequential::Answer send(const sequential::Operation& operation, std::int64_t timeout_ms);
+  // Lets time pass until the answer comes. An answer that `is_lost` does not advance the session.
+  sequential::Answer send(const sequential::Operation& operation, std::int64_t timeout_ms,
+                          bool is_lost = false);
 
  private:
   sequential::Answer execute(const sequential::Operation& operation);
   sequential::Answer get(const sequential::Operation& operation);
-  sequential::Answer write(const sequential::Operation& operation);
+  sequential::Answer write(const sequential::Operation& operation,
+                           std::optional<std::string> sent_value = {});
   sequential::Answer put_merged(sequential::Operation operation);
   sequential::Answer read_rows(const sequential::Operation& operation);
   sequential::Answer clear(sequential::Operation operation);
@@ -31,6 +33,9 @@ class CoreApi {
   Cluster& cluster_;
   Session session_;
   std::int64_t timeout_ms_ = 0;  // of the current operation
+  // The client's wall clock at the first attempt of the latest operation, and that operation's number.
+  WallMs first_sent_;
+  std::uint64_t number_ = 0;
 };
 
 }  // namespace kv::sim

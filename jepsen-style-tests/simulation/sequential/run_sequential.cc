@@ -1,7 +1,7 @@
 #include "jepsen-style-tests/simulation/sequential/run_sequential.h"
 
 #include "jepsen-style-tests/checkers/sequential/client.h"
-#include "jepsen-style-tests/simulation/sequential/core_api.h"
+#include "jepsen-style-tests/simulation/sequential/retrying_client.h"
 
 namespace kv::sim {
 namespace {
@@ -42,7 +42,7 @@ Plan make_sequential_plan(std::uint64_t seed) {
   plan.cluster.partitions = 1U << rng.below(4);
   if (rng.below(4) != 0) plan.cluster.voted_format = plan.cluster.core.format = kLatestFormat;
   if (rng.below(2) == 0) plan.cluster.core.maintenance_interval_ms = rng.between(20, 200);
-  if (rng.below(2) == 0) plan.clocks_apart_ms = 50;
+  if (rng.below(4) != 0) plan.clocks_apart_ms = rng.below(2) == 0 ? 50 : 300;
   for (const sequential::Bucket& bucket : sequential::all_buckets())
     if (bucket.policy != "lww") plan.policies.push_back(bucket.policy + ":");
   for (const sequential::Step& step : sequential::make_steps(seed, 8))
@@ -59,12 +59,10 @@ Outcome play_sequential(const Plan& plan, bool with_transcript) {
   cluster.run_for(3'000);  // the nodes connect and bootstrap
 
   Outcome outcome;
-  CoreApi api(cluster);
+  // A stalled node would acknowledge a write at ONE, which no other node could then show.
+  RetryingClient client(cluster, stream(plan.seed, "retries"), delay_ms, !plan.sessions);
   const auto send = [&](const sequential::Operation& operation) {
-    cluster.run_for(operation.pause_ms);
-    // A few deadlines are too short, which leads to rejections and unknown outcomes.
-    const std::int64_t timeout_ms = rng.below(30) == 0 ? rng.between(1, 4 * delay_ms) : 5'000;
-    sequential::Answer answer = api.send(operation, timeout_ms);
+    sequential::Answer answer = client.send(operation);
     ++outcome.done[static_cast<std::size_t>(counted_as(operation))];
     if (!operation.is_read() && answer.code == "OK") ++outcome.acknowledged;
     return answer;
@@ -74,7 +72,8 @@ Outcome play_sequential(const Plan& plan, bool with_transcript) {
   for (const Action& action : plan.actions) steps.push_back({action.key, action.value});
   const sequential::Settings settings{.nodes = cluster.size(),
                                       .in_session = plan.sessions,
-                                      .tolerance = {plan.clocks_apart_ms + 2, 2 * delay_ms + 5}};
+                                      .tolerance = {plan.clocks_apart_ms + 2, 2 * delay_ms + 5},
+                                      .has_absolute_expiry = true};
   sequential::Report report = sequential::run_client(steps, settings, send);
 
   if (!report.violation.empty())

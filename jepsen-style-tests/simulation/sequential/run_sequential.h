@@ -1,5 +1,5 @@
-// Seeds in which one sequential client moves between healthy nodes with unequal delays. Only its
-// answers are judged, by the model of a plain server in checkers/sequential.
+// Seeds in which one sequential client moves between nodes with unequal delays, and retries what
+// fails. Only its answers are judged, by the model of a plain server in checkers/sequential.
 #pragma once
 
 #include "jepsen-style-tests/simulation/run.h"
