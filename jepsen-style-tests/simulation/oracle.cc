@@ -164,7 +164,10 @@ void Oracle::check_object(std::size_t node, const OfKey& known, const Object& ob
   const std::string& name = *known.name;
   for (const Version& version : object.versions) {
     // Anti-entropy compares clocks: nobody would ever ask for a version that no clock names.
-    if (!here.clock.contains(version.dot))
+    // While a full transfer defers the dot, the context names it. check_winners() demands the rest.
+    const bool is_deferred =
+        object.context.contains(version.dot) && deferrable(known.partition).contains(version.dot);
+    if (!here.clock.contains(version.dot) && !is_deferred)
       violate(Check::kVersionNamed,
               absl::StrCat(name_of_node(node), " holds ", to_string(version.dot),
                            " and has processed ", to_string(here.clock)));
@@ -509,6 +512,11 @@ void Oracle::check_winners() {
     const std::string& name = *key->name;
     const std::size_t first = cluster_->ring().replicas(key->partition).front().value;
     const Clock& clock = mirror(first, key->partition).clock;
+    for (const NodeIndex node : cluster_->ring().replicas(key->partition))
+      if (!mirror(node.value, key->partition)
+               .clock.covers(dots_of(cluster_->object(node.value, {name, key->partition}))))
+        violate(Check::kVersionNamed, absl::StrCat(name_of_node(node.value), " holds a version of ",
+                                                   name, " whose dot it never processed"));
     if (storage::policy_of(name).is_ordered()) {
       const Object left{cluster_->object(first, {name, key->partition}).versions, {}};
       check_greatest(first, *key, clock, left);

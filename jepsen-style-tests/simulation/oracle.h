@@ -143,6 +143,11 @@ class Oracle {
     if (true_time_.has_value()) true_time_->on_event(node, shard, event);
     note_delta(node, event);
   }
+  // A full transfer may store the versions of its sender's stable dots before they enter the clock.
+  void on_page(Partition partition, const SyncPage& page) {
+    if (page.full) deferrable_[partition].join(page.stable);
+  }
+  const Clock& deferrable(Partition partition) { return deferrable_[partition]; }
   void on_disk_changed(std::size_t node);
   void disk_replaced() { lost_a_disk_ = true; }  // wiped, or gone back
   // What the key of the family objects or log names is damaged on the node's disk.
@@ -346,6 +351,7 @@ class Oracle {
   std::set<Dot> made_again_;  // by replicas themselves: their values had been written before
   bool has_redis_keys_ = false;
   bool renewed_an_actor_ = false;
+  std::map<Partition, Clock> deferrable_;   // See on_page().
   std::uint64_t cuts_before_ = 0;           // of logs, before this run
   std::uint64_t announced_ = 0;             // deletes that were lost, so far
   std::int64_t least_wall_ms_ = INT64_MAX;  // of any node, ever

@@ -182,9 +182,14 @@ class Run final : private Observer {
     const bool erases_replica = std::ranges::any_of(
         batch.ranges(), [](const auto& range) { return range.family != storage::Family::kMeta; });
     if (!erases_replica)
-      watchers_.on_commit(node, batch, [&](Partition partition, Dot dot) {
-        return oracle_.clock_of(node, partition).contains(dot);
-      });
+      watchers_.on_commit(
+          node, batch,
+          [&](Partition partition, Dot dot) {
+            return oracle_.clock_of(node, partition).contains(dot);
+          },
+          [&](Partition partition, Dot dot) {
+            return oracle_.deferrable(partition).contains(dot);
+          });
     if (plan_.upgrades) check_format(node, batch);
     const bool discards = oracle_.on_commit(node, batch);
     if (discards) on_discarded(node);
@@ -207,7 +212,10 @@ class Run final : private Observer {
         !cluster_.remembers_votes(node))
       history_->disk_lost(node, cluster_.now());
     if (const auto* heard = std::get_if<FromPeer>(&event))
-      if (const auto* page = std::get_if<SyncPage>(&heard->message.body)) check_page(node, *page);
+      if (const auto* page = std::get_if<SyncPage>(&heard->message.body)) {
+        check_page(node, *page);
+        oracle_.on_page(heard->message.partition, *page);
+      }
   }
   void on_disk_changed(std::size_t node) override {
     oracle_.on_disk_changed(node);

@@ -19,6 +19,7 @@
 #include "jepsen-style-tests/simulation/watch/cluster_watcher.h"
 #include "node/coordinator/session.h"
 #include "node/core/testing/cluster.h"
+#include "node/core/testing/work_meter.h"
 #include "node/feed/feed.h"
 #include "node/redis/testing/say.h"
 #include "node/resolution/sums.h"
@@ -79,6 +80,8 @@ class Scene {
   std::string converge();
   std::string clocks();
   std::string logs();
+  std::string fill(std::size_t node, std::int64_t keys);
+  std::string work(std::size_t node);
   std::string watch(const Words& words);
   std::string events(std::size_t node);
   std::string follow(const Words& words);
@@ -105,6 +108,7 @@ class Scene {
     std::optional<std::string> token;  // after what it has seen
   };
 
+  WorkMeter meter_;
   std::unique_ptr<Cluster> cluster_;
   std::map<std::size_t, Watcher> watchers_;
   std::optional<ClusterWatcher> cluster_watcher_;
@@ -158,7 +162,8 @@ void Scene::make_cluster(const Words& words) {
   }
   watchers_.clear();
   cluster_watcher_.reset();
-  cluster_ = std::make_unique<Cluster>(options);
+  cluster_ = std::make_unique<Cluster>(options, &meter_);
+  meter_ = {};
   actors_.clear();
   actors_of_.assign(cluster_->size(), 0);
   token_.reset();
@@ -371,6 +376,26 @@ std::string Scene::logs() {
     absl::StrAppend(&out, "\n");
   }
   return out;
+}
+
+std::string Scene::fill(std::size_t node, std::int64_t keys) {
+  WriteOptions options;
+  options.level = Level::kOne;
+  for (std::int64_t i = 0; i < keys; ++i)
+    if (const WriteResult result = cluster_->write_now(node, absl::StrCat("k", i), "v", options);
+        result.outcome != kv::Outcome::kApplied)
+      return absl::StrCat(result.message, "\n");
+  return "";
+}
+
+// The numbers are rounded, so that a page more or less does not change them.
+std::string Scene::work(std::size_t node) {
+  const WorkMeter::Work work = meter_.take(node);
+  const auto keys = static_cast<double>(cluster_->objects(node, Partition{0}).size());
+  const auto per_key = [&](std::uint64_t count) { return static_cast<double>(count) / keys; };
+  return absl::StrFormat("per key: received %.0f, stored %.0f, logged %.0f\n",
+                         per_key(work.objects_received), per_key(work.objects_stored),
+                         per_key(work.log_entries));
 }
 
 // A new watcher of all keys, or the last one, who comes back with its token.
@@ -649,6 +674,10 @@ std::string Scene::command(const Words& line) {
     out = clocks();
   else if (what == "logs")
     out = logs();
+  else if (what == "fill")
+    out = fill(node_of(words.at(1)), number_of(words.at(2)));
+  else if (what == "work")
+    out = work(node_of(words.at(1)));
   else if (what == "watch")
     out = watch(words);
   else if (what == "follow")

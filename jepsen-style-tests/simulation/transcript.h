@@ -20,6 +20,7 @@
 //     cluster placed=0 (the topology has no regions yet)   plan NODE [place NODE]... [add NODE]... [replicas N]
 //     recover NODE without REGION   hold NODE NODE news (of topologies)
 //     timed COMMAND... (also says how many round trips between regions it took)
+//   fill NODE KEYS (puts so many keys at ONE)   work NODE (per key, what anti-entropy has cost it since it was last asked)
 //   clock NODE OFFSET_MS   run MS   show KEY   converge   warnings   clocks   logs   conflicts
 #pragma once
 

@@ -24,7 +24,9 @@ namespace kv::sim {
   X(kNothingLost, "nothing-lost",                                                                  \
     "a replica forgets a dot only with its disk; an acknowledged write stays while one of those "  \
     "that had it keeps its disk")                                                                  \
-  X(kVersionNamed, "version-named", "a replica's clock names every version that it holds")         \
+  X(kVersionNamed, "version-named",                                                                \
+    "a replica's clock names every version that it holds; the stable ones of a full transfer, "    \
+    "once all is at rest")                                                                         \
   X(kSameDotsSameObjects, "same-dots-same-objects",                                                \
     "replicas with the same dots hold the same versions")                                          \
   X(kScrubMends, "scrub-mends",                                                                    \

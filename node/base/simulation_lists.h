@@ -32,6 +32,9 @@
   X(kSnapshotResumed, "the transfer of a snapshot went on after a reconnect")                    \
   X(kSnapshotDropped, "staged pages were dropped without being installed")                       \
   X(kInstalledInBatches, "the installation of a snapshot took several batches")                  \
+  X(kSessionStoodBy, "a session waited while another fetched the same dots")                     \
+  X(kTransferContinued, "a full transfer went on where another session had come to")             \
+  X(kPageShortened, "a page was joined in part, for the local objects were large")               \
   X(kFullTransferPages, "a full transfer took more than one page")                               \
   X(kLogPruned, "log entries were pruned")                                                       \
   X(kLogCut, "a log outgrew its bound and was cut")                                              \
@@ -231,6 +234,11 @@
   X(kFloorNotAsked, "a replica that is catching up asks nobody what a write must be after")     \
   X(kFloorNotTaken, "a page does not bring the time of the markers that its sender dropped")    \
   X(kMarkersKept, "stable markers are never dropped")                                           \
+  X(kContextsStrippedEagerly, "objects are rewritten whenever the clock covers more")           \
+  X(kEverySourceSends, "a replica fetches the same objects from every peer")                    \
+  X(kTransferStartsOver, "an interrupted full transfer begins again at the first key")          \
+  X(kStableDotsLogged, "a full transfer adds each version's dot to the clock and the log")      \
+  X(kDeferredDotsForgotten, "versions of an unfinished full transfer never enter the clock")    \
   X(kContextsKept, "contexts that the clock covers are never stripped")                         \
   X(kAheadUnannounced, "what names a write that nobody has any more is left to differ")         \
   X(kJoinForgetsTheirClock, "a join takes no notice of what the sender knows to be gone")       \

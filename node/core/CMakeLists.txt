@@ -14,4 +14,5 @@ kv_test(region_link_test SRCS cluster_tests/link_test.cc TIMEOUT 180 DEPS kv_cor
 kv_test(lost_region_test SRCS cluster_tests/lost_region_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(command_order_test SRCS cluster_tests/command_order_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(atomic_repair_test SRCS cluster_tests/atomic_repair_test.cc TIMEOUT 180 DEPS kv_core_testing)
+kv_test(rebuild_test SRCS cluster_tests/rebuild_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(even_primaries_test SRCS cluster_tests/even_primaries_test.cc TIMEOUT 180 DEPS kv_core_testing)

@@ -25,7 +25,8 @@ namespace kv {
 
 // How much a task may do in one call.
 struct WorkBudget {
-  // The unit is the cost of handling one entry of a log or index. A large value counts as several.
+  // The unit is the cost of handling one entry of a log or index. Objects that are read or written
+  // are charged by their size too (node/replica/work_budget.h).
   std::size_t entries = 0;
   // True if the shard has served clients recently, so that a long turn would delay them.
   bool has_clients = false;

@@ -10,6 +10,7 @@
 #include "node/keyspace/index/index_builder.h"
 #include "node/keyspace/keyspace.h"
 #include "node/replica/garbage_collection.h"
+#include "node/replica/work_budget.h"
 #include "node/ring/quorum.h"
 #include "node/storage/keys.h"
 #include "node/strict/majority_time.h"
@@ -52,6 +53,19 @@ absl::StatusOr<std::size_t> uncharged(const absl::Status& status) {
   if (!status.ok()) return status;
   return 0;
 }
+
+// Runs a job that may take many turns in a row. Each request of a client would wait for one of them,
+// so the job gets only a part of the budget while there are clients.
+template <typename Job>
+absl::StatusOr<std::size_t> run_yielding(WorkBudget budget, std::size_t parts, Job job) {
+  const std::size_t share = budget.has_clients ? budget.entries / parts + 1 : budget.entries;
+  absl::StatusOr<std::size_t> done = job(share);
+  if (done.ok() && *done >= share) return budget.entries;
+  return done;
+}
+
+// The `parts` of run_yielding() for jobs that write an object for each entry.
+constexpr std::size_t kShorterForClients = 12;
 
 // Removes causally stable log entries, and the tombstones that they name.
 class PruneLogTask final : public MaintenanceTask {
@@ -98,7 +112,8 @@ class RepairModeTask final : public MaintenanceTask {
     bool is_empty = true;
     std::size_t visited = 0;
     absl::Status status = view.scan(storage::Family::kObjects, from, storage::prefix_end(from),
-                                    [&](std::string_view key, std::string_view) {
+                                    [&](std::string_view key, std::string_view record) {
+                                      visited += record.size() / kBytesPerWorkUnit;
                                       is_empty =
                                           !replica.is_transactional(key.substr(partition.size())) &&
                                           ++visited < budget.entries;
@@ -206,13 +221,10 @@ class LazyDeletesTask final : public MaintenanceTask {
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
     if (!may_write_deletes(peer_states_, replica)) return 0;
-    // A flushed database takes many turns in a row, and each command would wait for one of them.
-    constexpr std::size_t kShorterForClients = 12;
-    const std::size_t share =
-        budget.has_clients ? budget.entries / kShorterForClients + 1 : budget.entries;
-    auto done = keyspace_of(replica).lazy_deletes().collect_garbage(step.tx, hlc_, share);
+    auto done = run_yielding(budget, kShorterForClients, [&](std::size_t share) {
+      return keyspace_of(replica).lazy_deletes().collect_garbage(step.tx, hlc_, share);
+    });
     push_gc_deltas(step, replica);
-    if (done.ok() && *done >= share) return budget.entries;
     return done;
   }
 
@@ -255,10 +267,9 @@ class BuildIndexesTask final : public MaintenanceTask {
   std::string_view name() const override { return "build_indexes"; }
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
-    const std::size_t share = budget.has_clients ? budget.entries / kLeafCost + 1 : budget.entries;
-    auto done = build_indexes(keyspace_of(replica), step.tx, share);
-    if (done.ok() && *done >= share) return budget.entries;
-    return done;
+    return run_yielding(budget, kLeafCost, [&](std::size_t share) {
+      return build_indexes(keyspace_of(replica), step.tx, share);
+    });
   }
 
   std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const override {
@@ -312,11 +323,14 @@ class StripContextsTask final : public MaintenanceTask {
     // Once all replicas have equal clocks, stripping writes a delete for each context that is left.
     const auto is_equal = [&](const auto& peer) { return peer.second.applied == replica.clock(); };
     if (!may_write_deletes(peer_states_, replica) &&
-        std::all_of(replica.peers().begin(), replica.peers().end(), is_equal))
+        (replica.contexts().is_converged_pass() ||
+         std::all_of(replica.peers().begin(), replica.peers().end(), is_equal)))
       return 0;
-    const absl::Status status = strip_contexts(replica, step.tx, hlc_, budget.entries);
+    auto done = run_yielding(budget, kShorterForClients, [&](std::size_t share) {
+      return strip_contexts(replica, step.tx, hlc_, share);
+    });
     push_gc_deltas(step, replica);
-    return uncharged(status);
+    return done;
   }
 
   std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {

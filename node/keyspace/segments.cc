@@ -129,6 +129,7 @@ bool Segments::start_pass(WallMs now) {
 
 // A key leaves the index only when a check finds nothing to delete and nothing to wait for.
 absl::Status Segments::check_next_candidate(Transaction& tx, std::size_t& budget) {
+  const ByteCharge charge(replica_, budget);
   const std::string index = storage::orphans_prefix(replica_.partition());
   const auto candidate = seek_first_key(tx.view, storage::Family::kMeta, index + *cursor_,
                                         storage::prefix_end(index), index.size());
@@ -140,9 +141,6 @@ absl::Status Segments::check_next_candidate(Transaction& tx, std::size_t& budget
   const std::string& prefix = **candidate;
   const auto strings = replica_.read(tx.view, layout::beside(prefix, layout::kStringField));
   if (!strings.ok()) return strings.status();
-  for (const Version& version : strings->versions)
-    if (version.value.has_value())
-      spend_budget(budget, version.value->size() / layout::kLeastBaseBytes);
   const Clock bases =
       dots_of(*strings);  // Hidden ones count, because they may become visible again.
   bool stays = false;
@@ -168,6 +166,7 @@ absl::Status Segments::check_next_candidate(Transaction& tx, std::size_t& budget
 }
 
 absl::Status Segments::delete_last_run(Transaction& tx, HlcClock& hlc, std::size_t& budget) {
+  const ByteCharge charge(replica_, budget);
   storage::KeyRange& range = orphans_.back();
   std::vector<Item> items;
   bool more = false;

@@ -379,8 +379,9 @@ struct SyncPage {
   std::optional<SnapshotPage> snapshot{};  // It answers SyncRequest::snapshot; `durable` is empty.
   bool needs_snapshot = false;  // No items are sent, because one page cannot hold them all.
   bool is_refused = false;      // The sender cannot share its state now, or has lost the snapshot.
-  Clock stable{};               // In the first page of a full snapshot: Replica::stable().
-  Clock skipped{};              // See Replica::skipped().
+  // Replica::stable(), in every page of a full transfer. A full snapshot has it in its first page.
+  Clock stable{};
+  Clock skipped{};  // See Replica::skipped().
   bool operator==(const SyncPage&) const = default;
 };
 

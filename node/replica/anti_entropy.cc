@@ -13,9 +13,6 @@ namespace kv {
 
 namespace {
 
-// Sorts after every storage key. A full transfer whose cursor starts with it is sending request ids.
-constexpr char kBehindAllKeys[] = "\xff";
-
 // Appends the request that a log entry names, if it is still known. For the dot of a strict key, it
 // is preceded by the other requests that the version has archived.
 absl::Status add_request(const Replica& replica, const storage::View& view, Dot dot,
@@ -168,6 +165,8 @@ absl::Status answer_full(const Replica& replica, const storage::View& view,
     return absl::UnavailableError("a corrupt replica does not know which keys it holds");
   if (request.after.starts_with(kBehindAllKeys))
     return answer_requests(replica, view, std::string_view(request.after).substr(1), limits, page);
+  page.stable = replica.stable();
+  if (KV_PLANTED(kStableDotsLogged)) page.stable = {};
   const absl::Status status = replica.read_range(view, storage::next_key(request.after), "",
                                                  std::numeric_limits<std::size_t>::max(),
                                                  limits.bytes, page.items, page.more);
@@ -186,6 +185,33 @@ void restore_contexts(const Replica& replica, const storage::Installation& insta
     if (replica.is_paused(item.key) && !(installation.before.covers(item.dots) &&
                                          installation.before.covers(dots_of(item.object))))
       item.object.context.join(installation.clock);
+}
+
+// Returns the key at which the replica's objects in the range of a full transfer's page reach
+// `max_bytes`, if any object follows it there.
+absl::StatusOr<std::optional<std::string>> last_joinable_key(const Replica& replica,
+                                                             const storage::View& view,
+                                                             const SyncPage& page,
+                                                             std::size_t max_bytes) {
+  const Partition partition = replica.partition();
+  const std::size_t overhead = item_bytes(Item{});
+  std::size_t bytes = 0;
+  std::string last;
+  bool has_rest = false;
+  const absl::Status scanned = view.scan(
+      storage::Family::kObjects, storage::object_key(partition, storage::next_key(page.after)),
+      page.last.empty() ? storage::partition_end(partition)
+                        : storage::object_key(partition, storage::next_key(page.last)),
+      [&](std::string_view key, std::string_view record) {
+        has_rest = bytes >= max_bytes;
+        if (has_rest) return false;
+        bytes += overhead + key.size() + record.size();
+        last = key.substr(sizeof partition.value);
+        return true;
+      });
+  if (!scanned.ok()) return replica.record_if_corrupt(scanned);
+  if (!has_rest) return std::nullopt;
+  return last;
 }
 
 }  // namespace
@@ -232,6 +258,48 @@ absl::StatusOr<SyncPage> answer_whole(const Replica& replica, const storage::Vie
   SyncPage page = empty_answer(replica, request);
   page.needs_snapshot = true;
   return page;
+}
+
+absl::StatusOr<std::size_t> count_joinable(const Replica& replica, const storage::View& view,
+                                           std::span<const Item> items, std::size_t max_bytes) {
+  if (items.size() < 2) return items.size();
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < items.size() && bytes < max_bytes; ++count) {
+    const auto record = view.get(storage::Family::kObjects,
+                                 storage::object_key(replica.partition(), items[count].key));
+    if (!record.ok()) return replica.record_if_corrupt(record.status());
+    if (record->has_value()) bytes += (*record)->size();
+  }
+  if (replica.owner() == nullptr) return count;
+  const auto include = [&](const std::string& key, bool) {
+    const auto it = std::ranges::find(items, key, &Item::key);
+    if (it != items.end()) count = std::max<std::size_t>(count, it - items.begin() + 1);
+    return it != items.end();
+  };
+  for (std::size_t i = 0; i < count && count < items.size(); ++i)
+    replica.owner()->add_related(items[i].key, include);
+  return count;
+}
+
+absl::StatusOr<std::optional<SyncPage>> shorten_page(const Replica& replica,
+                                                     const storage::View& view,
+                                                     const SyncPage& page, std::size_t max_bytes) {
+  std::optional<SyncPage> part;
+  if (page.full) {
+    const auto last = last_joinable_key(replica, view, page, max_bytes);
+    if (!last.ok()) return last.status();
+    if (!last->has_value()) return part;
+    part.emplace(page).last = **last;
+    std::erase_if(part->items, [&](const Item& item) { return item.key > **last; });
+  } else {
+    const auto count = count_joinable(replica, view, page.items, max_bytes);
+    if (!count.ok()) return count.status();
+    if (*count == page.items.size()) return part;
+    part.emplace(page).items.resize(*count);
+  }
+  KV_MARK(kPageShortened);
+  part->more = true;
+  return part;
 }
 
 }  // namespace kv

@@ -382,26 +382,21 @@ TEST_F(FullTransfer, WhatItHasShownToBeGoneDoesNotComeBackBeforeItsEnd) {
   EXPECT_EQ(b_.value("k00"), "unknown to the sender");
 }
 
-// To go through all of them each time that the clock grows would take longer than to fill the replica.
-TEST(Repair, ContextsAreLeftAloneUntilTheClockHasFewHoles) {
-  ReplicaOnDisk b(1);
-  const Dot seen{Actor{0xdd}, 1};
-  const auto take = [&](const std::string& key, Dot dot, const Clock& context) {
-    b.apply({stored_at(key), {dot, Hlc{1}, "v"}, context, false});
-  };
-  const auto strip = [&] {
+TEST(Repair, StrippingContextsTakesLinearWork) {
+  constexpr std::size_t kKeys = 200;
+  constexpr std::size_t kValueBytes = 10'000;
+  ReplicaOnDisk a(0), b(1);
+  for (std::size_t i = 0; i < kKeys; ++i) a.put(std::to_string(i), std::string(kValueBytes, 'v'));
+  std::uint64_t strip_bytes = 0;
+  while (b->clock() != a->clock()) {
+    b.apply_page(a.answer(ask(b), {.bytes = 1}));
+    const std::uint64_t before = b->object_io_bytes();
     b.change([&](Transaction& tx) { EXPECT_TRUE(b.strip_contexts(tx, 10'000).ok()); });
-  };
-  constexpr std::uint64_t kDots = 4000;
-  for (const std::uint64_t first : {1, 2}) {
-    for (std::uint64_t counter = first; counter <= kDots; counter += 2) {
-      const Dot dot{Actor{0xee}, counter};
-      take(std::to_string(counter), dot, counter == 1 ? Clock{dot, seen} : Clock{dot});
-    }
-    if (first == 1) take("other", seen, Clock{seen});
-    strip();
-    EXPECT_EQ(b.object("1").context.empty(), first == 2);
+    strip_bytes += b->object_io_bytes() - before;
   }
+  EXPECT_FALSE(b->contexts().may_be_ahead());
+  // The last pass reads and writes each object. All earlier ones together read about as much.
+  EXPECT_LE(strip_bytes, 7 * kKeys * kValueBytes / 2);
 }
 
 TEST_F(FullTransfer, AHugeObjectIsAPageOfItsOwn) {

@@ -2,43 +2,67 @@
 
 #include <algorithm>
 
+#include "node/base/simulation.h"
 #include "node/storage/keys.h"
 
 namespace kv {
 namespace {
 
-// True if the replica clock has over 1,000 runs, as during a rebuild. Nearly every object is then
-// ahead, and a pass each time the clock grows would take longer than the rebuild itself.
-bool is_clock_fragmented(const Clock& clock) {
-  constexpr std::size_t kManyRuns = 1000;
-  return clock.runs().size() > kManyRuns;
+// A pass that may skip objects again waits until so many times their size has been stored.
+constexpr std::uint64_t kStoredPerSkippedByte = 4;
+
+// Returns about what reading the object costs, in bytes.
+std::uint64_t size_of_object(std::string_view key, const Object& object) {
+  constexpr std::uint64_t kOverheadBytes = 64;
+  std::uint64_t bytes = kOverheadBytes + key.size();
+  for (const Version& version : object.versions)
+    if (version.value.has_value()) bytes += version.value->size();
+  return bytes;
 }
 
 }  // namespace
 
-void ContextIndex::update(storage::WriteBatch& batch, std::string_view key, const Clock& before,
-                          const Clock& after, const Clock& clock) {
-  if (!after.empty()) note_ahead(key, after, clock);
-  if (before.empty() == after.empty()) return;
-  if (after.empty())
+void ContextIndex::update(storage::WriteBatch& batch, std::string_view key, const Object& before,
+                          const Object& after, const Clock& clock) {
+  if (!after.context.empty()) {
+    stored_bytes_ += size_of_object(key, after);
+    note_ahead(key, after, after.context, clock);
+  }
+  if (before.context.empty() == after.context.empty()) return;
+  if (after.context.empty())
     batch.erase(storage::Family::kMeta, storage::context_key(partition_, key));
   else
     batch.put(storage::Family::kMeta, storage::context_key(partition_, key), "");
 }
 
-void ContextIndex::note_ahead(std::string_view key, const Clock& context, const Clock& clock) {
-  if (is_clock_fragmented(clock)) ahead_.reset();
-  if (ahead_.has_value()) ahead_->join(context.minus(clock));
-  awaits_republishing_ |= needs_republishing(key);
+// A converged pass has stripped all that it can, so the covered rest must not start another one.
+void ContextIndex::note_skipped(std::string_view key, const Object& object, const Clock& clock) {
+  skipped_bytes_ += size_of_object(key, object);
+  note_ahead(key, object, is_converged_pass_ ? object.context.minus(clock) : object.context, clock);
 }
 
-bool ContextIndex::start_or_resume_pass(const Clock& clock,
-                                        absl::FunctionRef<bool()> is_converged) {
-  if (is_clock_fragmented(clock)) return false;
+void ContextIndex::note_ahead(std::string_view key, const Object& object, const Clock& dots,
+                              const Clock& clock) {
+  if (ahead_.has_value()) ahead_->join(dots);
+  if (!awaits_republishing_)
+    awaits_republishing_ = needs_republishing(key) || !clock.covers(dots_of(object));
+}
+
+bool ContextIndex::is_pass_due(const Clock& clock, bool is_converged) const {
+  if (!ahead_.has_value() || (is_converged && awaits_republishing_)) return true;
+  if (ahead_->intersect(clock).empty()) return false;
+  if (KV_PLANTED(kContextsStrippedEagerly)) return true;
+  return is_converged || clock.covers(*ahead_) ||
+         stored_bytes_ >= kStoredPerSkippedByte * skipped_bytes_;
+}
+
+bool ContextIndex::start_or_resume_pass(const Clock& clock, bool is_converged) {
   if (!cursor_.empty()) return true;
-  const bool is_covered = !ahead_.has_value() || !ahead_->intersect(clock).empty();
-  if (!is_covered && !(awaits_republishing_ && is_converged())) return false;
+  is_converged_pass_ = false;
+  if (!is_pass_due(clock, is_converged)) return false;
+  is_converged_pass_ = is_converged;
   ahead_.emplace();
+  skipped_bytes_ = stored_bytes_ = 0;
   awaits_republishing_ = false;
   return true;
 }
@@ -61,12 +85,6 @@ bool ContextIndex::needs_republishing(std::string_view key) const {
 std::uint64_t ContextIndex::backlog(const Clock& clock) const {
   const std::uint64_t covered = ahead_.has_value() ? ahead_->intersect(clock).count() : 0;
   return std::max<std::uint64_t>(covered, cursor_.empty() ? 0 : 1);
-}
-
-void ContextIndex::reset() {
-  cursor_.clear();
-  ahead_.reset();
-  republished_.clear();
 }
 
 }  // namespace kv

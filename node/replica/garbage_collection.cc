@@ -6,15 +6,13 @@
 #include "absl/cleanup/cleanup.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/replica/work_budget.h"
 #include "node/resolution/sums.h"
 #include "node/storage/keys.h"
 
 namespace kv {
 
 namespace {
-
-// Reading this many bytes of a value costs as much as handling one entry.
-constexpr std::size_t kBytesAsAnEntry = 4096;
 
 // The shortest wait before an expired value that cannot be emptied yet is checked again.
 constexpr std::int64_t kSoonestAgainToEmptyMs = 250;
@@ -23,14 +21,6 @@ constexpr std::int64_t kSoonestAgainToEmptyMs = 250;
 // other nodes.
 constexpr std::int64_t kSoonestAgainMs = 3'000;
 constexpr std::int64_t kLatestAgainMs = 30'000;
-
-// Returns the cost of reading the object's values, in entries.
-std::size_t cost_in_entries(const Object& object) {
-  std::size_t entries = 0;
-  for (const Version& version : object.versions)
-    if (version.value.has_value()) entries += version.value->size() / kBytesAsAnEntry;
-  return entries;
-}
 
 // Returns the dots and keys of those writes in the run whose versions will have to be dropped.
 std::vector<std::pair<Dot, std::string>> perishables_in(const DotLog::Values& values,
@@ -156,17 +146,17 @@ absl::Status prune_run(Replica& replica, Transaction& tx, WallMs wall, Clock::Ru
   Clock forgotten;
   const absl::Cleanup erase = [&] { replica.log().forget(tx.batch, *values, forgotten); };
   const auto forget = [&](const Clock& dots) {
-    left -= std::min<std::size_t>(left, dots.count());
+    spend_budget(left, dots.count());
     forgotten.join(dots);
     replica.mark_pruned(dots, /*is_cut=*/false);
     KV_MARK(kLogPruned);
   };
   if (KV_PLANTED(kPrunedThoughUnread)) forget(dots_of_run(run));
   for (const auto& [dot, key] : perishables_in(*values, run)) {
+    if (left == 0) return absl::OkStatus();
+    const ByteCharge charge(replica, left);
     auto object = replica.read(tx.view, key);
     if (!object.ok()) return object.status();
-    const std::size_t cost = cost_in_entries(*object);
-    left -= std::min(left, cost);
     forget(dots_of_run({run.actor, run.first, dot.counter}));
     run.first = dot.counter + 1;
     // Expiring a strict key takes a round of votes, so it is left to drop_due(), which is throttled.
@@ -175,17 +165,23 @@ absl::Status prune_run(Replica& replica, Transaction& tx, WallMs wall, Clock::Ru
       replica.due_index().add(tx.batch, key, all.front().expires);
     else
       drop_perished(replica, tx, wall, key, *object);
-    if (cost > 0 && left == 0) return absl::OkStatus();
   }
   if (run.first <= run.last) forget(dots_of_run(run));
   return absl::OkStatus();
 }
 
-absl::Status cut_run(Replica& replica, Transaction& tx, const Clock::Run& run) {
+// Cuts the run's entries, and returns how many. It stops early when large values have used up `left`.
+absl::StatusOr<std::uint64_t> cut_run(Replica& replica, Transaction& tx, Clock::Run run,
+                                      std::size_t& left) {
   const auto values = replica.log().read(tx.batch, tx.view, run);
   if (!values.ok()) return replica.record_if_corrupt(values.status());
   Clock kept;
   for (const auto& [dot, key] : perishables_in(*values, run)) {
+    if (left == 0) {
+      run.last = dot.counter - 1;
+      break;
+    }
+    const ByteCharge charge(replica, left);
     const auto object = replica.read(tx.view, key);
     if (!object.ok()) return object.status();
     if (dots_of(*object).contains(dot)) kept.add(dot);
@@ -198,7 +194,8 @@ absl::Status cut_run(Replica& replica, Transaction& tx, const Clock::Run& run) {
   bool is_cut = true;
   if (KV_PLANTED(kCutCountsAsPruned)) is_cut = false;
   replica.mark_pruned(cut, is_cut);
-  return absl::OkStatus();
+  spend_budget(left, cut.count());
+  return cut.count();
 }
 
 // Issues a delete of every known version that the object does not hold.
@@ -206,6 +203,10 @@ absl::Status republish(Replica& replica, Transaction& tx, HlcClock& hlc, const s
                        const Object& object) {
   if (KV_PLANTED(kAheadUnannounced)) return absl::OkStatus();
   if (!replica.contexts().needs_republishing(key)) return absl::OkStatus();
+  if (replica.peers().empty()) {
+    replica.contexts().note_republished(key);  // Nobody else can show anything.
+    return absl::OkStatus();
+  }
   KV_MARK(kAheadAnnounced);
   const Token gone{replica.clock().minus(dots_of(object)), {}};
   const absl::Status written = replica.clean_up(tx, hlc, {.key = key, .token = gone});
@@ -213,25 +214,55 @@ absl::Status republish(Replica& replica, Transaction& tx, HlcClock& hlc, const s
   return written;
 }
 
-absl::Status strip_some(Replica& replica, Transaction& tx, HlcClock& hlc, std::size_t limit) {
-  const auto keys = replica.contexts().next_keys(tx.view, limit);
+// Processes the dots of versions that a full transfer has stored and never added to the clock. The
+// peers then fetch them like any other write.
+absl::Status process_deferred(Replica& replica, Transaction& tx, const std::string& key,
+                              Object object) {
+  SyncPage page;
+  page.items.push_back({key, std::move(object), {}});
+  return replica.apply_page(tx, page);
+}
+
+// Rewriting an object costs as much as storing it did. So a context that the clock covers only in part
+// is left alone until the rest can no longer arrive.
+absl::Status strip_context(Replica& replica, Transaction& tx, HlcClock& hlc,
+                           const std::string& key) {
+  auto object = replica.read(tx.view, key);
+  if (!object.ok()) return object.status();
+  const bool is_rest_lost = replica.contexts().is_converged_pass();
+  bool is_deferred = !replica.clock().covers(dots_of(*object));
+  if (KV_PLANTED(kDeferredDotsForgotten)) is_deferred = false;
+  if (is_rest_lost && is_deferred) return process_deferred(replica, tx, key, *std::move(object));
+
+  Object stripped{{}, object->context, object->voted};
+  strip(stripped, replica.clock());
+  bool is_worth_it = stripped.context.empty() || is_rest_lost;
+  if (KV_PLANTED(kContextsStrippedEagerly)) is_worth_it = true;
+  if (is_worth_it && stripped.context != object->context) {
+    KV_MARK(kContextStripped);
+    stripped.versions = object->versions;
+    replica.rewrite(tx, key, *object, std::move(stripped));
+    return absl::OkStatus();
+  }
+  if (is_rest_lost) {
+    const absl::Status written = republish(replica, tx, hlc, key, *object);
+    if (!written.ok()) return written;
+  }
+  replica.contexts().note_skipped(key, *object, replica.clock());
+  return absl::OkStatus();
+}
+
+absl::Status strip_some(Replica& replica, Transaction& tx, HlcClock& hlc, std::size_t& left) {
+  const auto keys = replica.contexts().next_keys(tx.view, left);
   if (!keys.ok()) return replica.record_if_corrupt(keys.status());
-  const bool was_converged = replica.is_converged();  // Republishing an object ends that.
   for (const std::string& key : *keys) {
-    const auto object = replica.read(tx.view, key);
-    if (!object.ok()) return object.status();
-    Object stripped = *object;
-    strip(stripped, replica.clock());
-    if (stripped.context != object->context) {
-      KV_MARK(kContextStripped);
-      replica.rewrite(tx, key, *object, std::move(stripped));
-      continue;
+    if (left == 0) {
+      replica.contexts().resume_at(key);
+      break;
     }
-    if (was_converged) {
-      const absl::Status written = republish(replica, tx, hlc, key, *object);
-      if (!written.ok()) return written;
-    }
-    replica.contexts().note_ahead(key, object->context, replica.clock());
+    --left;
+    const ByteCharge charge(replica, left);
+    if (absl::Status status = strip_context(replica, tx, hlc, key); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -244,8 +275,9 @@ absl::StatusOr<std::size_t> prune_log(Replica& replica, Transaction& tx, WallMs 
   replica.settle_peers();
   const Clock stable = prunable(replica);
   std::size_t left = limit;
-  for (Clock::Run run : stable.runs()) {
-    if (left == 0) break;
+  // Closing a gap in pruned() moves all later runs, so the last gaps are closed first.
+  for (auto it = stable.runs().rbegin(); it != stable.runs().rend() && left > 0; ++it) {
+    Clock::Run run = *it;
     run.last = std::min(run.last, run.first + left - 1);
     if (const absl::Status status = prune_run(replica, tx, wall, run, left); !status.ok())
       return status;
@@ -261,7 +293,7 @@ absl::StatusOr<std::size_t> cut_log(Replica& replica, Transaction& tx, const std
   // What was pruned is part of the clock.
   std::uint64_t entries = replica.clock().count() - replica.pruned().count();
   if (entries <= max_entries) return 0;
-  std::size_t done = 0;
+  std::size_t left = limit;
   Clock logged = replica.logged();
   entries = logged.count();
   struct Peer {
@@ -284,20 +316,19 @@ absl::StatusOr<std::size_t> cut_log(Replica& replica, Transaction& tx, const std
     Clock useless = logged;
     for (auto kept = given_up + 1; kept != peers.end(); ++kept)
       useless = useless.minus(kept->lacks);
-    std::uint64_t left = std::min<std::uint64_t>(entries - bound, limit);
+    std::uint64_t excess = entries - bound;
     for (Clock::Run run : useless.runs()) {
-      if (left == 0) break;
-      run.last = std::min(run.last, run.first + left - 1);
-      const absl::Status status = cut_run(replica, tx, run);
-      if (!status.ok()) return status;
-      left -= run.last - run.first + 1;
-      done += run.last - run.first + 1;
+      if (left == 0 || excess == 0) break;
+      run.last = std::min(run.last, run.first + std::min<std::uint64_t>(left, excess) - 1);
+      const auto cut = cut_run(replica, tx, run, left);
+      if (!cut.ok()) return cut.status();
+      excess -= *cut;
       if (given_up->is_up) KV_MARK(kLogCutUnderPresent);
     }
     logged = replica.logged();
     entries = logged.count();
   }
-  return done;
+  return limit - left;
 }
 
 absl::StatusOr<std::size_t> drop_due(Replica& replica, Transaction& tx, WallMs wall,
@@ -306,10 +337,10 @@ absl::StatusOr<std::size_t> drop_due(Replica& replica, Transaction& tx, WallMs w
   if (wall < index.next()) return 0;
   std::size_t left = limit;
   const auto drop = [&](const std::string& key, WallMs at) -> absl::Status {
+    const ByteCharge charge(replica, left);
     if (replica.owner() == nullptr || !replica.owner()->handle_due(tx, key, at)) {
       auto object = replica.read(tx.view, key);
       if (!object.ok()) return object.status();
-      left -= std::min(left, cost_in_entries(*object));
       empty_expired(replica, tx, wall, agreed, key, *object);
       drop_perished(replica, tx, wall, key, *object);
     }
@@ -326,13 +357,17 @@ void schedule_expiry_check(Replica& replica, Transaction& tx, const std::string&
   if (ms < kSoonestAgainMs) replica.due_index().add(tx.batch, key, WallMs{tx.wall.ms + ms});
 }
 
-absl::Status strip_contexts(Replica& replica, Transaction& tx, HlcClock& hlc, std::size_t limit) {
-  if (KV_PLANTED(kContextsKept)) return absl::OkStatus();
-  if (!replica.contexts().start_or_resume_pass(replica.clock(),
-                                               [&] { return replica.is_converged(); }))
-    return absl::OkStatus();
-  const absl::Status status = strip_some(replica, tx, hlc, limit);
-  if (!status.ok()) replica.contexts().repeat_pass();
+absl::StatusOr<std::size_t> strip_contexts(Replica& replica, Transaction& tx, HlcClock& hlc,
+                                           std::size_t limit) {
+  if (KV_PLANTED(kContextsKept)) return 0;
+  // The contexts of a rebuilding replica name its peers' clocks, which it covers only at the end.
+  if (!replica.is_in_sync()) return 0;
+  const bool is_converged = replica.peers().empty() || replica.is_converged();
+  if (!replica.contexts().start_or_resume_pass(replica.clock(), is_converged)) return 0;
+  std::size_t left = limit;
+  const absl::Status status = strip_some(replica, tx, hlc, left);
+  if (status.ok()) return limit - left;
+  replica.contexts().repeat_pass();
   return status;
 }
 

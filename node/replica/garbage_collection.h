@@ -1,9 +1,9 @@
 // The jobs that remove what no replica needs any more: log entries, tombstones, expired versions,
 // contexts and old conflicts. Their progress is kept in the replica's log and indexes.
 //
-// Each job handles about `limit` entries in one call. Those that return a number return the work
-// done, in entries; less than `limit` means that nothing more can be done now. After a failed read
-// the remaining work is left for the next call.
+// Each job does about `limit` units of work in one call (work_budget.h). Those that return a number
+// return the work done; less than `limit` means that nothing more can be done now. After a failed
+// read the remaining work is left for the next call.
 //
 // An expired value is dropped only once Transaction::confirmed has passed its expiry too. Readers take
 // its absence for a delete, so one fast clock could otherwise erase it everywhere.
@@ -53,7 +53,9 @@ void schedule_expiry_check(Replica& replica, Transaction& tx, const std::string&
 // A context may name a write that every replica has lost, by power loss or corruption. Peers may
 // then still show what that write superseded, and equal clocks would hide the difference. So once
 // the replicas have converged, such an object is *republished* by a delete of all that it lacks.
-absl::Status strip_contexts(Replica& replica, Transaction& tx, HlcClock& hlc, std::size_t limit);
+// Likewise, if it holds a version of a full transfer that never ended, that dot is processed then.
+absl::StatusOr<std::size_t> strip_contexts(Replica& replica, Transaction& tx, HlcClock& hlc,
+                                           std::size_t limit);
 
 // Removes the oldest entries of the conflict journal that exceed its bounds.
 absl::Status trim_conflicts(Replica& replica, Transaction& tx, std::size_t limit);

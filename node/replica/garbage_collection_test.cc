@@ -466,6 +466,17 @@ TEST(Expired, LargeValuesArePrunedAFewAtATime) {
   EXPECT_EQ(a.due(), 10U);
 }
 
+TEST(Expired, LargeValuesAreCutFromTheLogAFewAtATime) {
+  ReplicaOnDisk a(0, 2);
+  for (int i = 0; i < 11; ++i) a.put_for(std::to_string(i), std::string(256 << 10, 'v'), 500);
+  for (const std::uint64_t left : {9U, 7U, 5U, 3U, 1U}) {
+    a.change([&](Transaction& tx) {
+      EXPECT_EQ(kv::cut_log(*a, tx, {true, false}, 1, 100).value(), 100U) << "it is to go on";
+    });
+    EXPECT_EQ(a->logged().count(), left);
+  }
+}
+
 TEST(Expired, AWriteTakesItsPlaceAndItsEntryInTheIndex) {
   ReplicaOnDisk alone(0, 1);
   for (int i = 0; i < 3; ++i) alone.put_for("k", "v", 500 + i);

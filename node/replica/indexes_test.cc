@@ -54,21 +54,21 @@ TEST_F(IndexesTest, ADueEntryWhoseHandlerFailedIsOfferedAgain) {
 }
 
 TEST_F(IndexesTest, APassOverContextsStartsWhenTheClockCoversOne) {
-  const auto never = [] { return false; };
+  constexpr bool kIsConverged = false;
   const std::string key = storage::storage_key(storage::default_bucket(), "k");
   const Clock context{Dot{Actor{1}, 1}};
   ContextIndex index(Partition{0});
   EXPECT_TRUE(index.may_be_ahead()) << "nothing is known after a restart";
-  ASSERT_TRUE(index.start_or_resume_pass({}, never));
+  ASSERT_TRUE(index.start_or_resume_pass({}, kIsConverged));
   EXPECT_TRUE(index.next_keys(tx_.view, 10)->empty());
   EXPECT_FALSE(index.may_be_ahead());
 
-  index.update(batch_, key, {}, context, {});
+  index.update(batch_, key, {}, {{}, context}, {});
   EXPECT_TRUE(index.may_be_ahead());
-  EXPECT_FALSE(index.start_or_resume_pass({}, never));
+  EXPECT_FALSE(index.start_or_resume_pass({}, kIsConverged));
   EXPECT_EQ(index.backlog({}), 0U);
   EXPECT_EQ(index.backlog(context), 1U);
-  ASSERT_TRUE(index.start_or_resume_pass(context, never));
+  ASSERT_TRUE(index.start_or_resume_pass(context, kIsConverged));
   EXPECT_EQ(*index.next_keys(tx_.view, 10), std::vector<std::string>{key});
 }
 

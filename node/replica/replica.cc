@@ -279,7 +279,10 @@ Replica::Replica(Partition partition, storage::ReplicaState state,
 // ---- Reads --------------------------------------------------------------------------------------
 
 absl::StatusOr<std::string_view> Replica::checked(absl::StatusOr<std::string_view> record) const {
-  if (record.ok()) return record;
+  if (record.ok()) {
+    object_io_bytes_ += record->size();
+    return record;
+  }
   KV_MARK(kDiskReadFailed);
   if (KV_PLANTED(kReadErrorIsAbsence)) return std::string_view();
   return record_if_corrupt(record.status());
@@ -304,6 +307,7 @@ absl::StatusOr<Object> Replica::read_uncached(const storage::View& view,
   auto bytes = view.get(Family::kObjects, storage::object_key(partition_, key));
   if (!bytes.ok()) return record_if_corrupt(bytes.status());
   if (!bytes->has_value()) return Object{};
+  object_io_bytes_ += (*bytes)->size();
   auto object = storage::decode_object(**bytes);
   if (!object.ok()) return record_if_corrupt(object.status());
   return object;
@@ -326,6 +330,7 @@ absl::Status Replica::read_range(const storage::View& view, std::string_view fro
           more = true;
           return false;
         }
+        object_io_bytes_ += value.size();
         auto object = storage::decode_object(value);
         if (!object.ok()) {
           corrupt = object.status();
@@ -356,6 +361,7 @@ CopyHint Replica::commit(Transaction& tx, const ObjectChange& change) {
   if (KV_PLANTED(kKeysMiscounted) && !is_copy && !is_live) was_live = false;
   if (recount(state_.live_keys, was_live, is_live)) mark_dirty();
 
+  object_io_bytes_ += change.record.size();
   if (change.record.empty())
     tx.batch.erase(Family::kObjects, object_key(change.key));
   else
@@ -381,7 +387,7 @@ CopyHint Replica::encode_and_commit(Transaction& tx, ChangeCause cause, std::str
 
 void Replica::reindex(storage::WriteBatch& batch, std::string_view key, const Object& before,
                       const Object& after) {
-  contexts_.update(batch, key, before.context, after.context, state_.clock);
+  contexts_.update(batch, key, before, after, state_.clock);
   if (std::ranges::all_of(before.versions, is_lasting) &&
       std::ranges::all_of(after.versions, is_lasting))
     return;
@@ -412,9 +418,15 @@ void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key,
                              const Clock& perishable,
                              std::span<const storage::RequestRecord> requests) {
   const Clock fresh = dots.minus(state_.clock);
+  state_.clock.join(fresh);
+  log_processed(batch, key, fresh, perishable, requests);
+}
+
+void Replica::log_processed(storage::WriteBatch& batch, const std::string& key, const Clock& fresh,
+                            const Clock& perishable,
+                            std::span<const storage::RequestRecord> requests) {
   if (fresh.empty()) return;
   mark_dirty();
-  state_.clock.join(fresh);
   if (is_transactional(key)) {
     has_transactional_use_ = true;
     for (const Clock::Run& run : fresh.runs()) predecessors_.add({run.actor, run.last});
@@ -713,7 +725,8 @@ absl::Status Replica::apply(Transaction& tx, const Repair& repair, const Transfe
 // Every object is read before the first is changed. The dots of all items enter the clock first, so
 // that no object needs a context for the dots of the others.
 absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& items,
-                                  const Transfers& transfers, const Clock& their_clock) {
+                                  const Transfers& transfers, const Clock& their_clock,
+                                  const Clock& deferred) {
   const absl::Status ready = conflicts_.ready(tx.view);
   if (!ready.ok()) return record_if_corrupt(ready);
   std::vector<Object> mine;
@@ -735,11 +748,15 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
     const auto found = requests.find(i);
     return found == requests.end() ? none : found->second;
   };
+  Clock arrived;  // Joined at once, because each join takes time in proportion to the clock's gaps.
   for (std::size_t i = 0; i < items.size(); ++i) {
     const Item& item = items[i];
-    mark_processed(tx.batch, item.key, is_hidden(item) ? item.dots : dots_with_versions(item),
-                   perishables_of(item.object), requests_of(i).all);
+    Clock fresh = (is_hidden(item) ? item.dots : dots_with_versions(item)).minus(known);
+    if (!deferred.empty()) fresh = fresh.minus(deferred);
+    log_processed(tx.batch, item.key, fresh, perishables_of(item.object), requests_of(i).all);
+    arrived.join(fresh);
   }
+  state_.clock.join(arrived);
   for (std::size_t i = 0; i < items.size(); ++i)
     join_item(tx, items[i], their_clock, known, transfers, mine[i], requests_of(i));
   for (const auto& [i, found] : requests) add_requests(tx, found.fresh);
@@ -789,6 +806,8 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   if (mine.versions.size() > 1) KV_MARK(kSiblingsJoined);
   // Watchers also hear of writes that lost, and of versions that the join removed without a new dot.
   Clock fresh = dots_to_announce(item, known);
+  // A version whose dot was deferred has been announced when it was stored.
+  if (!hidden && !before.context.empty()) fresh = fresh.minus(dots_of(before));
   if (hidden) keep_perishables(tx.batch, item.key, mine);
   const auto get_next_dot = [this] { return next_dot(); };
   const auto on_issued = [&](Dot dot) {
@@ -814,7 +833,13 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
 absl::Status Replica::apply_page(Transaction& tx, const SyncPage& page,
                                  const Transfers& transfers) {
   KV_CHECK(!is_installing(), "other pages wait until an installation has ended");
-  absl::Status status = apply_items(tx, page.items, transfers, page.applied);
+  // Before format 3, deletes of transactional keys go by the clock, so it must name their versions.
+  const auto is_owned = [this](const Item& item) {
+    return owner_ != nullptr && owner_->is_transactional(item.key);
+  };
+  const bool defers = page.full && std::ranges::none_of(page.items, is_owned);
+  absl::Status status =
+      apply_items(tx, page.items, transfers, page.applied, defers ? page.stable : Clock{});
   if (status.ok()) status = apply_metadata(tx, page);
   if (KV_PLANTED(kTransferIgnoresAbsent)) return status;
   return status.ok() && page.full ? apply_absent(tx, page) : status;
@@ -908,7 +933,7 @@ absl::Status Replica::install(Transaction& tx, SyncPage page, std::size_t max_by
   storage::Installation& installation = state_.installation.value();
   absl::Status status = apply_metadata(tx, page);
   if (!status.ok()) return status;
-  bool has_rest = false;
+  bool has_rest = page.is_part;
   if (page.full) {
     std::vector<Item> local;
     status =
@@ -922,7 +947,7 @@ absl::Status Replica::install(Transaction& tx, SyncPage page, std::size_t max_by
       return is_hidden(item) && state_.clock.covers(item.dots);
     });
   }
-  status = apply_items(tx, page.items, {}, installation.clock);
+  status = apply_items(tx, page.items, {}, installation.clock, installation.stable);
   if (!status.ok()) return status;
   mark_dirty();
   installation.after = std::move(page.last);

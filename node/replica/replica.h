@@ -101,6 +101,8 @@ class Replica {
   Clock stable() const { return state_.pruned.minus(state_.cut); }
   // Returns the number of objects that have a value.
   std::uint64_t live_keys() const { return state_.live_keys; }
+  // Returns the total size of the objects that have been read and written, for work_budget.h.
+  std::uint64_t object_io_bytes() const { return object_io_bytes_; }
 
   // ---- Reads --------------------------------------------------------------------------------------
 
@@ -145,7 +147,9 @@ class Replica {
   absl::Status apply(Transaction& tx, const Repair& repair, const Transfers& transfers = {});
 
   // Joins an anti-entropy page. In a full transfer, a local object that lies in the page's range but
-  // is not in the page loses the versions that the sender had seen.
+  // is not in the page loses the versions that the sender had seen. The dots of versions that are
+  // stable at the sender enter the clock only with finish_full_transfer(): they arrive in key order,
+  // so the clock would get a gap for nearly every key. Until then the objects' contexts name them.
   absl::Status apply_page(Transaction& tx, const SyncPage& page, const Transfers& transfers = {});
 
   // Ends a full transfer by adding `theirs`, the dots that the sender had at every page, to the
@@ -209,7 +213,8 @@ class Replica {
   // part of the replica record, so the installation resumes after a crash.
   void begin_installation(storage::Installation installation);
   // Joins the installation's next page, and ends the installation after the last one. A page of a full
-  // transfer takes several calls if more than `max_bytes` of local objects lie in its range.
+  // transfer takes several calls if more than `max_bytes` of local objects lie in its range. The
+  // caller may split any other page, and sets `is_part` in all parts but the last.
   absl::Status install(Transaction& tx, SyncPage page, std::size_t max_bytes);
   // During an installation the transactional keys show parts of commands, so they are *paused*: they
   // must not be read, and write() and apply() return UNAVAILABLE. Other keys are served as usual.
@@ -358,11 +363,16 @@ class Replica {
   void mark_processed(storage::WriteBatch& batch, const std::string& key, const Clock& dots,
                       const Clock& perishable,
                       std::span<const storage::RequestRecord> requests = {});
+  // Like mark_processed(), for dots that are all new and that the caller adds to the clock.
+  void log_processed(storage::WriteBatch& batch, const std::string& key, const Clock& fresh,
+                     const Clock& perishable, std::span<const storage::RequestRecord> requests);
   void add_to_log(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry);
 
   // Joins all items, or none if a read fails. `their_clock` completes the items' contexts.
+  // Dots in `deferred` do not enter the clock.
   absl::Status apply_items(Transaction& tx, const std::vector<Item>& items,
-                           const Transfers& transfers, const Clock& their_clock);
+                           const Transfers& transfers, const Clock& their_clock,
+                           const Clock& deferred = {});
   // Joins one item with the stored object `before`. `known` is the replica clock without the dots
   // that have just arrived.
   void join_item(Transaction& tx, const Item& item, const Clock& their_clock, const Clock& known,
@@ -407,6 +417,7 @@ class Replica {
   bool is_dirty_ = false;
   Clock durable_;
   mutable std::string corruption_;  // Reads set it, although they change nothing else.
+  mutable std::uint64_t object_io_bytes_ = 0;
   std::uint32_t voted_format_ = 1;
   bool expects_format_vote_ = false;
   bool orders_commands_ = false;  // The voted format has transactional keys.

@@ -7,6 +7,7 @@
 #include "node/replication/far_repair.h"
 #include "node/replication/push_receiver.h"
 #include "node/replication/push_sender.h"
+#include "node/replication/repair_sources.h"
 #include "node/replication/snapshot_receiver.h"
 #include "node/replication/snapshot_sender.h"
 
@@ -39,7 +40,8 @@ Replication::Replication(const ReplicationOptions& options, const PeerStates& pe
       incoming_(std::make_unique<SnapshotReceiver>(options_, peer_states, replicas, receiver,
                                                    space_, Rng(rng.next() ^ 2))),
       far_(std::make_unique<FarRepair>(options_, peer_states, replicas, peers_, sender, *incoming_,
-                                       rng_)) {}
+                                       rng_)),
+      sources_(std::make_unique<RepairSources>(options_, peer_states, replicas, peers_)) {}
 
 Replication::~Replication() = default;
 
@@ -66,6 +68,7 @@ void Replication::follow(Step& step, const std::vector<bool>& up) {
       far_->forget(node, partition);
     }
   }
+  sources_->expire(step.now.mono);
   catalog_ = ring_.catalog();
   far_->follow_regions();
   note_distant(step.now.mono);
@@ -153,6 +156,7 @@ void Replication::announce(Step& step, Partition partition) {
 void Replication::drop_sessions(const Replica& replica) {
   for (const auto& [node, unused] : replica.peers())
     peers_.at(node).sessions.drop(replica.partition());
+  sources_->forget(replica.partition());
 }
 
 void Replication::restart_repairs(Step& step, Partition partition) {
@@ -276,6 +280,22 @@ bool Replication::may_join(const Replica& replica, const SyncPage& page) const {
   return std::ranges::none_of(page.items, [](const Item& item) { return has_value(item.object); });
 }
 
+// A page with transactional keys cannot be cut, so a snapshot takes its place. That is not possible on
+// a low disk, nor if the sender is corrupt.
+absl::StatusOr<std::optional<SyncPage>> Replication::limit_page(const Step& step,
+                                                                const Replica& replica,
+                                                                const SyncPage& page) const {
+  const bool is_atomic = std::ranges::any_of(
+      page.items, [&](const Item& item) { return replica.is_transactional(item.key); });
+  if (!may_join(replica, page) ||
+      (is_atomic && (page.unfit || !space_.allows(replica.partition()))))
+    return std::nullopt;
+  auto part =
+      shorten_page(replica, step.tx.view, page, kLocalBytesPerPageByte * options_.page.bytes);
+  if (part.ok() && part->has_value() && is_atomic) (*part)->needs_snapshot = true;
+  return part;
+}
+
 void Replication::on_unusable_page(Step& step, NodeIndex from, Replica& replica,
                                    const SyncPage& page, std::uint64_t version) {
   if (!page.is_part)
@@ -329,23 +349,38 @@ absl::Status Replication::on_sync_page(Step& step, NodeIndex from, Replica& repl
     KV_MARK(kPageUnexpected);
     return absl::OkStatus();
   }
-  if (!may_join(replica, page)) {
+  const auto limited = limit_page(step, replica, page);
+  if (!limited.ok()) return limited.status();
+  const SyncPage& taken = limited->has_value() ? **limited : page;
+  if (!may_join(replica, taken)) {
     if (!fetched.has_value()) peer.sessions.drop(replica.partition());
-    on_unusable_page(step, from, replica, page, version);
+    on_unusable_page(step, from, replica, taken, version);
     return absl::OkStatus();
   }
-  const absl::Status status = take_page(step, from, replica, page);
+  const absl::Status status = take_page(step, from, replica, taken);
   if (!status.ok()) return status;
   if (fetched.has_value()) {
-    far_->on_fetched(step, from, replica, page, *fetched, version);
+    far_->on_fetched(step, from, replica, taken, *fetched, version);
     return absl::OkStatus();
   }
   if (is_far) far_->on_walked(from, replica.partition(), page, step.now.mono);
+  advance_session(step, from, replica, taken, version);
+  return absl::OkStatus();
+}
+
+void Replication::advance_session(Step& step, NodeIndex from, Replica& replica,
+                                  const SyncPage& page, std::uint64_t version) {
+  RepairPeer& peer = peers_.at(from);
   const Sessions::Progress progress =
       peer.sessions.advance(replica.partition(), page, replica.clock(), step.now.mono);
   counters_.full_transfers += progress.turned_full ? 1U : 0U;
   if (KV_PLANTED(kTransferJoinedEarly) && page.full) replica.finish_full_transfer(page.applied);
-  if (progress.finished.has_value()) replica.finish_full_transfer(*progress.finished);
+  if (progress.finished.has_value()) {
+    replica.finish_full_transfer(*progress.finished);
+    sources_->on_transfer_finished(replica.partition());
+  }
+  if (progress.ask_again && sources_->on_unfinished(from, replica.partition(), step.now.mono))
+    return;
   const bool is_filled = page.full || !replica.is_in_sync();
   if (progress.ask_again && is_filled && (is_busy_ || page.busy)) {
     peer.sessions.rest(replica.partition());
@@ -355,16 +390,10 @@ absl::Status Replication::on_sync_page(Step& step, NodeIndex from, Replica& repl
     request_page(step, from, peer, replica.partition());
   } else  // only now: everything that these clocks name and that this replica lacked has been applied
     replica.note_peer(from, page.applied, page.durable, !page.unfit, version, page.lost_data);
-  return absl::OkStatus();
 }
 
 Transfers Replication::transfers(Partition partition) const {
-  Transfers all;
-  for (const auto& [node, peer] : peers_)
-    if (const Sessions::Active* session = peer.sessions.active_at(partition);
-        session != nullptr && session->target.has_value())
-      all.push_back({session->after, &*session->target});
-  return all;
+  return sources_->transfers(partition);
 }
 
 SyncRequest Replication::with_fitness(const Replica& replica, SyncRequest request) const {
@@ -377,6 +406,7 @@ SyncRequest Replication::with_fitness(const Replica& replica, SyncRequest reques
 
 void Replication::request_page(Step& step, NodeIndex node, RepairPeer& peer, Partition partition) {
   const Replica& replica = replicas_.at(partition);
+  sources_->skip_to_checkpoint(node, partition);
   SyncRequest request = peer.sessions.request_for(partition, replica.clock(), replica.durable());
   if (request.full && far_->is_far(node, partition))
     far_->prepare_walk(node, partition, request, step.now.mono);
@@ -451,6 +481,8 @@ void Replication::advance_snapshots(Step& step) {
 void Replication::flush(Step& step) {
   advance_snapshots(step);
   ask_rested(step);
+  for (const auto& [node, partition] : sources_->take_resumed(step.now.mono))
+    request_page(step, node, peers_.at(node), partition);
   for (auto& [node, peer] : peers_) {
     if (!peer.is_up) continue;
     if (far_->is_far(node)) far_->flush(step, node);
@@ -462,6 +494,7 @@ void Replication::flush(Step& step) {
 }
 
 void Replication::maintain(Step& step) {
+  sources_->expire(step.now.mono);
   outgoing_->expire(replicas_, step.now.mono, space_.is_low);
   for (auto& [partition, replica] : replicas_) {
     if (space_.full_until <= step.now.mono) replica.forget_lost_predecessors();
@@ -488,7 +521,8 @@ std::size_t Replication::max_exchanges() const {
 }
 
 Instant Replication::next_wake() const {
-  Instant next = std::min(resting_.empty() ? kNever : rest_until_, incoming_->next_wake());
+  Instant next = std::min(
+      {resting_.empty() ? kNever : rest_until_, incoming_->next_wake(), sources_->next_wake()});
   for (const auto& [node, peer] : peers_) {
     next = std::min(next, peer.next_probe);
     if (!far_->is_far(node))

@@ -5,6 +5,8 @@
 // from which each learns what the other has applied and what it has on disk. Probes are sent at random intervals, on
 // connecting, when pushing resumes after a pause, and when acknowledgements are overdue.
 //
+// If several peers have what a replica lacks, it fetches from one of them at a time (repair_sources.h).
+//
 // Filling a replica yields to clients: while a node at either end has some to serve, the receiver takes one page at a time, and rests
 // many times as long as the page has cost it.
 //
@@ -50,6 +52,7 @@ class PushReceiver;
 class PushSender;
 class SnapshotReceiver;
 class SnapshotSender;
+class RepairSources;
 
 class Replication {
  public:
@@ -128,6 +131,11 @@ class Replication {
   bool may_join(const Replica& replica, const SyncPage& page) const;
   void on_unusable_page(Step& step, NodeIndex from, Replica& replica, const SyncPage& page,
                         std::uint64_t version);
+  // Returns what is to be handled in place of `page`, if joining that would read too much at once.
+  absl::StatusOr<std::optional<SyncPage>> limit_page(const Step& step, const Replica& replica,
+                                                     const SyncPage& page) const;
+  void advance_session(Step& step, NodeIndex from, Replica& replica, const SyncPage& page,
+                       std::uint64_t version);
   void advance_snapshots(Step& step);
   void drop_sessions(const Replica& replica);
   absl::Status take_page(Step& step, NodeIndex from, Replica& replica, const SyncPage& page);
@@ -154,6 +162,7 @@ class Replication {
   std::unique_ptr<SnapshotSender> outgoing_;
   std::unique_ptr<SnapshotReceiver> incoming_;
   std::unique_ptr<FarRepair> far_;
+  std::unique_ptr<RepairSources> sources_;
 
   bool is_busy_ = false;
   std::deque<std::pair<NodeIndex, Partition>> resting_;  // being filled, the next to go on first

@@ -28,8 +28,13 @@ bool Sessions::start(Partition partition, Instant now) {
   if (wanted_.erase(partition) == 0) return false;
   Active& session = active_[partition];
   session.request = ++last_request_;
-  session.deadline = after_ms(now, page_timeout_ms_);
+  note_asked(session, now);
   return true;
+}
+
+void Sessions::note_asked(Active& session, Instant now) const {
+  session.asked_at = now;
+  session.deadline = after_ms(now, page_timeout_ms_);
 }
 
 SyncRequest Sessions::request_for(Partition partition, const Clock& applied,
@@ -54,7 +59,10 @@ Sessions::Progress Sessions::advance(Partition partition, const SyncPage& page,
   KV_CHECK(expects(partition, page), "only an expected page advances a session");
   Active& session = active_.at(partition);
   session.request = ++last_request_;
-  session.deadline = after_ms(now, page_timeout_ms_);
+  if (!page.items.empty()) session.page_us = elapsed_us(session.asked_at, now);
+  note_asked(session, now);
+  session.offered = page.applied;
+  if (!page.full) session.needed = page.unnamed.empty() ? page.applied : page.unnamed;
   if (!page.unnamed.empty()) {
     // What the log forgot while the request was on its way may have arrived by now, as a delta.
     session.full = !applied.covers(page.unnamed);
@@ -75,10 +83,16 @@ Sessions::Progress Sessions::advance(Partition partition, const SyncPage& page,
   return progress;
 }
 
+void Sessions::skip_to(Partition partition, const std::string& after, const Clock& target) {
+  Active& session = active_.at(partition);
+  session.after = after;
+  session.target = target;
+}
+
 bool Sessions::resume(Partition partition, Instant now) {
   const auto it = active_.find(partition);
-  if (it == active_.end() || it->second.deadline != kNever) return false;
-  it->second.deadline = after_ms(now, page_timeout_ms_);
+  if (it == active_.end() || !it->second.is_resting()) return false;
+  note_asked(it->second, now);
   return true;
 }
 

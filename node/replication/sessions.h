@@ -33,6 +33,12 @@ class Sessions {
     std::string after;            // full: the last key that has been covered
     std::optional<Clock> target;  // full: what the responder's clock held at every page so far
     Instant deadline;             // of the page under way
+    Instant asked_at;             // When the page under way was asked for.
+    std::int64_t page_us = 0;     // How long the last page with items took to arrive.
+    Clock offered;                // The responder's clock at the last page.
+    Clock needed;  // The dots that the session is to bring. Empty before the first page.
+
+    bool is_resting() const { return deadline == kNever; }
   };
 
   void want(Partition partition) {
@@ -75,6 +81,9 @@ class Sessions {
   // An expected page has been applied; `applied` is the requester's clock now.
   Progress advance(Partition partition, const SyncPage& page, const Clock& applied, Instant now);
 
+  // Continues a full transfer behind `after`. All pages up to there have reflected `target`.
+  void skip_to(Partition partition, const std::string& after, const Clock& target);
+
   // The next page is to be asked for later: resume() when it is. False: that session is over.
   void rest(Partition partition) { active_.at(partition).deadline = kNever; }
   bool resume(Partition partition, Instant now);
@@ -86,6 +95,8 @@ class Sessions {
   std::size_t active() const { return active_.size(); }
 
  private:
+  void note_asked(Active& session, Instant now) const;
+
   std::size_t max_active_;
   std::int64_t page_timeout_ms_;
   std::uint64_t last_request_;

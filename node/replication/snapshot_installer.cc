@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
 #include "node/messages/message_codec.h"
+#include "node/replica/anti_entropy.h"
 #include "node/replication/snapshot_sender.h"
 #include "node/storage/keys.h"
 
@@ -54,6 +55,7 @@ void SnapshotInstaller::begin(Step& step, Replica& replica, storage::Installatio
   staging_[replica.partition()].erase(installation.transfer);
   replica.begin_installation(std::move(installation));
   installing_.insert(replica.partition());
+  joined_items_.erase(replica.partition());
   next_turn_ = step.now.mono;
 }
 
@@ -94,7 +96,7 @@ std::vector<Partition> SnapshotInstaller::run(Step& step, bool has_clients) {
   return ended;
 }
 
-absl::Status SnapshotInstaller::install_some(Step& step, Replica& replica) const {
+absl::Status SnapshotInstaller::install_some(Step& step, Replica& replica) {
   const bool is_small = replica.state().installation.value().pages <= kSnapshotPagesPerPage;
   absl::Status status;
   for (std::size_t left = is_small ? kSnapshotPagesPerPage : 1;
@@ -103,7 +105,7 @@ absl::Status SnapshotInstaller::install_some(Step& step, Replica& replica) const
   return status;
 }
 
-absl::Status SnapshotInstaller::install_page(Step& step, Replica& replica) const {
+absl::Status SnapshotInstaller::install_page(Step& step, Replica& replica) {
   const auto& installation = replica.state().installation;
   const std::uint64_t number = installation.value().next_page;
   const std::string key =
@@ -114,7 +116,19 @@ absl::Status SnapshotInstaller::install_page(Step& step, Replica& replica) const
   auto message = decode_message(**stored);
   SyncPage* const page = message.ok() ? std::get_if<SyncPage>(&message->body) : nullptr;
   if (page == nullptr) return absl::DataLossError("a staged page of a repair is malformed");
+  std::size_t& joined = joined_items_[replica.partition()];
+  std::size_t next_item = 0;
+  if (std::vector<Item>& items = page->items; !page->full) {
+    items.erase(items.begin(), items.begin() + static_cast<std::ptrdiff_t>(joined));
+    const auto count =
+        count_joinable(replica, step.tx.view, items, kLocalBytesPerPageByte * turn_bytes_);
+    if (!count.ok()) return count.status();
+    page->is_part = *count < items.size();
+    if (page->is_part) next_item = joined + *count;
+    items.resize(*count);
+  }
   absl::Status status = replica.install(step.tx, std::move(*page), turn_bytes_);
+  if (status.ok()) joined = next_item;
   if (!installation.has_value() || installation->next_page != number)
     step.tx.batch.erase(storage::Family::kMeta, key);
   return status;

@@ -35,8 +35,8 @@ class SnapshotInstaller {
   Instant next_wake() const { return next_turn_; }
 
  private:
-  absl::Status install_some(Step& step, Replica& replica) const;
-  absl::Status install_page(Step& step, Replica& replica) const;
+  absl::Status install_some(Step& step, Replica& replica);
+  absl::Status install_page(Step& step, Replica& replica);
   // Erases some unused pages from the key `from` on, and advances it. It is cleared at the end.
   absl::Status erase_some(Step& step, const Replica& replica, std::string& from) const;
 
@@ -44,6 +44,9 @@ class SnapshotInstaller {
   const std::size_t turn_bytes_;
   std::map<Partition, std::set<std::uint64_t>> staging_;  // The transfers that are still arriving.
   std::set<Partition> installing_;
+  // How many items of the current page have been joined, if it takes several turns. After a restart
+  // they are joined again, which changes nothing.
+  std::map<Partition, std::size_t> joined_items_;
   std::map<Partition, std::string> erasing_;  // Where the search for unused pages continues.
   Instant next_turn_ = kNever;
 };

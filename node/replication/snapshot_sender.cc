@@ -106,7 +106,7 @@ absl::StatusOr<SyncPage> SnapshotSender::build_page(Snapshot& snapshot,
   page->durable = {};
   page->unfit = !replica.is_in_sync();
   page->lost_data = snapshot.has_lost_data;
-  if (number == 0 && snapshot.is_full) page->stable = replica.stable();
+  page->stable = number == 0 && snapshot.is_full ? replica.stable() : Clock{};
   snapshot.has_ended |= !page->more;
   if (!page->more) return page;
   for (const Item& item : page->items) cursor.sent.join(item.dots);

@@ -51,7 +51,8 @@ void Watchers::violate(Check check, std::size_t node, const std::string& text) {
 // What has a log entry of its own is told of by that name. A lone replica logs nothing; what its watcher is shown is compared
 // with what it holds all the same.
 void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch,
-                         absl::FunctionRef<bool(Partition, Dot)> was_known) {
+                         absl::FunctionRef<bool(Partition, Dot)> was_known,
+                         absl::FunctionRef<bool(Partition, Dot)> is_deferrable) {
   if (watchers_.empty() || !watchers_[node].token.has_value()) return;
   std::map<std::pair<Partition, std::string>, Clock> dots;
   const std::string hidden = storage::partition_prefix(cluster_.ring().catalog());
@@ -64,12 +65,19 @@ void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch,
       for (const Dot dot : dots_of_full_snapshot(cluster_.replica(node, partition), *value))
         if (!was_known(partition, dot)) dots[{partition, name}].add(dot);
     }
+    // A deferrable dot is announced with its version, whether or not it gets a log entry later.
+    if (change.announced.has_value() && !key.second.starts_with(hidden))
+      for_each_dot(*change.announced, [&](Dot dot) {
+        const Partition partition = partition_at_start(key.second);
+        if (is_deferrable(partition, dot) && !was_known(partition, dot))
+          dots[{partition, std::string(key.second.substr(hidden.size()))}].add(dot);
+      });
     if (key.first != storage::Family::kLog || !value.has_value()) continue;
     if (key.second.starts_with(hidden)) continue;
     const Partition partition = partition_at_start(key.second);
     storage::visit_log_value(storage::dot_of_log_key(key.second), *value,
                              [&](Dot dot, const storage::LogEntry& entry) {
-                               if (!was_known(partition, dot))
+                               if (!was_known(partition, dot) && !is_deferrable(partition, dot))
                                  dots[{partition, std::string(entry.storage_key)}].add(dot);
                                return true;
                              });

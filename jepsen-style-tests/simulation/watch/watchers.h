@@ -30,8 +30,10 @@ class Watchers {
   Watchers(Violations& violations, Cluster& cluster, std::uint64_t seed, std::size_t kept);
 
   // `was_known`: before it. What is left of a value of the log is written again.
+  // `is_deferrable`: a full transfer may store the dot's version without a log entry.
   void on_commit(std::size_t node, const storage::WriteBatch& batch,
-                 absl::FunctionRef<bool(Partition, Dot)> was_known);
+                 absl::FunctionRef<bool(Partition, Dot)> was_known,
+                 absl::FunctionRef<bool(Partition, Dot)> is_deferrable);
 
   // The node's disk went back and nothing on it tells: nobody can tell its watchers, either.
   void start_anew(std::size_t node);

@@ -143,6 +143,7 @@ absl::Status Flushes::sweep_all(Transaction& tx, HlcClock& hlc, const Clock& sta
   for (const auto& [prefix, flush] : by_prefix_) sweeps += flush.is_swept ? 0 : 1;
   const std::size_t share = std::max<std::size_t>(budget / std::max<std::size_t>(sweeps, 1), 1);
   for (auto& [prefix, flush] : by_prefix_) {
+    const ByteCharge charge(replica_, budget);
     std::size_t unused = share;
     if (const absl::Status status = sweep(tx, hlc, flush, prefix, unused); !status.ok())
       return status;

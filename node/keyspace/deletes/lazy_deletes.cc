@@ -281,6 +281,7 @@ absl::StatusOr<std::size_t> LazyDeletes::collect_garbage(Transaction& tx, HlcClo
   std::vector<std::string> finished;
   for (auto& [prefix, entry] : by_prefix_) {
     if (budget == 0 || !status.ok()) break;
+    const ByteCharge charge(replica_, budget);
     LazyDelete& lazy_delete = entry.lazy_delete;
     const std::int64_t delay_ms =
         lazy_delete.is_provisional ? format2::kPeersDecideAfterMs : kPeersCleanUpAfterMs;

@@ -30,6 +30,7 @@ void OvertakenSums::note(std::string_view storage_key, const Object& before, con
 absl::Status OvertakenSums::write_resets(Transaction& tx, HlcClock& hlc, std::size_t& budget) {
   for (; !entries_.empty() && budget > 0; entries_.pop_back()) {
     const auto& [key, sum] = entries_.back();
+    const ByteCharge charge(replica_, budget);
     spend_budget(budget, kLeafCost);
     const auto stored = replica_.read(tx.view, key);
     if (!stored.ok()) return stored.status();

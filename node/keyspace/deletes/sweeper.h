@@ -3,7 +3,6 @@
 // (lazy_delete.h) may hide. Not thread-safe.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -14,21 +13,16 @@
 #include "node/keyspace/deletes/lazy_delete.h"
 #include "node/keyspace/leaf_watch.h"
 #include "node/replica/replica.h"
+#include "node/replica/work_budget.h"
 
 namespace kv {
 
-// The unit of a work budget is the cost of looking at one entry of the dot log. Deleting a leaf or
-// seeking one costs this many units.
+// Deleting a leaf or seeking one costs this many units of a work budget (work_budget.h).
 constexpr std::size_t kLeafCost = 4;
 
 // The writer of a final lazy delete or flush cleans up after it. Other replicas do so after this
 // delay, in case that node is gone.
 constexpr std::int64_t kPeersCleanUpAfterMs = 600'000;
-
-// Takes `cost` from `budget`, which does not fall below 0.
-inline void spend_budget(std::size_t& budget, std::size_t cost) {
-  budget -= std::min(budget, cost);
-}
 
 // How far a sweep has come. It is not stored, so a sweep starts again after a restart.
 struct SweepProgress {

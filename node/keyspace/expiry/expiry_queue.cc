@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/base/simulation.h"
+#include "node/replica/work_budget.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -62,6 +63,7 @@ absl::StatusOr<std::size_t> ExpiryQueue::process(Transaction& tx, HlcClock& hlc,
   std::size_t budget = limit;
   absl::Status status =
       index_.process(tx.view, until, budget, [&](const std::string& leaf, WallMs at) {
+        const ByteCharge charge(replica_, budget);
         index_.erase(tx.batch, leaf, at);
         absl::Status removed = remove(pass, leaf, budget);
         if (!removed.ok()) index_.add(tx.batch, leaf, at);

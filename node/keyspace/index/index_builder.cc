@@ -31,7 +31,8 @@ absl::StatusOr<std::string> leaf_beyond_small(const Keyspace& keyspace, const st
       view.scan(storage::Family::kObjects, storage::object_key(partition, from),
                 storage::object_key(partition, end), count);
   if (!scanned.ok()) return keyspace.replica().record_if_corrupt(scanned);
-  spend_budget(budget, kLeafCost + (beyond.empty() ? leaves : small_leaves));
+  spend_budget(budget,
+               kLeafCost + (beyond.empty() ? leaves : small_leaves) + bytes / kBytesPerWorkUnit);
   return beyond;
 }
 
@@ -108,6 +109,7 @@ absl::StatusOr<std::size_t> build_indexes(Keyspace& keyspace, Transaction& tx, s
 
   std::size_t budget = limit;
   while (budget > 0) {
+    const ByteCharge charge(keyspace.replica(), budget);
     const auto prefix = catalog.next_queued(tx);
     if (!prefix.ok()) return prefix.status();
     if (prefix->empty()) {

@@ -95,7 +95,7 @@ class ReplicaOnDisk {
   }
 
   absl::Status strip_contexts(Transaction& tx, std::size_t limit) {
-    return kv::strip_contexts(*replica_, tx, hlc_, limit);
+    return kv::strip_contexts(*replica_, tx, hlc_, limit).status();
   }
 
   SyncPage answer(const SyncRequest& request, const PageLimits& limits = {}) const {
