@@ -44,12 +44,13 @@ serves_redis() {
   "$bench_bin/kvnode" --config "$bench_folder/redis.toml" --list-nodes &>/dev/null
 }
 
-# write_config N: settings have their defaults, but for what $bench_settings holds.
+# write_config N: settings have their defaults, but for the top-level ones in $bench_cluster_settings and the tables in $bench_settings.
+bench_cluster_settings=''
 bench_settings=''
 write_config() {
   local i has_redis=false
   if serves_redis; then has_redis=true; fi
-  printf 'cluster = "bench-%d"\n' "$1"
+  printf 'cluster = "bench-%d"\n%s\n' "$1" "$bench_cluster_settings"
   for ((i = 1; i <= $1; i++)); do
     printf '[[node]]\nid = "n%d"\nclient = "127.0.0.1:%d"\npeer = "127.0.0.1:%d"\n' \
       "$i" $((bench_port + 10 * $1 + i)) $((bench_port + 10 * $1 + 5 + i))

@@ -8,7 +8,7 @@ opening_mark() { printf '<!-- scripts/bench %s --page writes what follows -->' "
 
 # The parts whose results appear on a page.
 # shellcheck disable=SC2034  # read by the scripts that source this file
-readonly published_parts=(ycsb grpc redis cache large speed strict failover backup repair catch-up nodes threads growth layout size at-rest set tls logins waiters counts regions)
+readonly published_parts=(ycsb grpc redis cache large speed strict failover backup repair rebuild catch-up nodes threads growth layout size at-rest set tls logins waiters counts regions)
 
 # pages_of PART: prints the pages that show its results, if any do.
 pages_of() {
@@ -16,7 +16,7 @@ pages_of() {
     ycsb | grpc | redis) echo docs/figures.md README.md ;;
     speed | strict) echo docs/figures.md bench/README.md ;;
     tls | logins | waiters | counts) echo bench/README.md ;;
-    cache | large | regions | failover | backup | repair | catch-up | nodes | threads | growth | layout | size | at-rest | set) echo docs/figures.md ;;
+    cache | large | regions | failover | backup | repair | rebuild | catch-up | nodes | threads | growth | layout | size | at-rest | set) echo docs/figures.md ;;
   esac
 }
 

@@ -10,6 +10,7 @@ run_child() {
 
 failover_scenario() { run_child "$KV_ROOT/bench/failover" --rounds "$rounds"; }
 repair_scenario() { run_child "$KV_ROOT/bench/repair" --keys "$((keys / 10)),$keys"; }
+rebuild_scenario() { run_child "$KV_ROOT/bench/rebuild" --keys "$keys"; }
 catch-up_scenario() { KV_BIN_DIR=$bench_bin run_child /usr/bin/python3 -B "$KV_ROOT/bench/catch_up.py" "$keys"; }
 large_scenario() { KV_BIN_DIR=$bench_bin run_child /usr/bin/python3 -B "$KV_ROOT/bench/large.py" "$keys" "$bench_folder" "$bench_port" "$has_kvrocks"; }
 growth_scenario() { run_child "$KV_ROOT/bench/growth" --keys "$keys" --sizes "$nodes" --seconds "$seconds"; }
