@@ -698,6 +698,24 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
   return apply_items(tx, items, transfers, Clock{});
 }
 
+void Replica::inherit(const Clock& context) {
+  inherited_.join(context);
+  inherited_ = inherited_.minus(state_.clock);
+}
+
+bool Replica::has_inherited_effect(const storage::View& view, const Delta& delta,
+                                   const Transfers& transfers) const {
+  const Dot dot = delta.version.dot;
+  const auto reflects_it = [dot](const Transfer& transfer) {
+    return transfer.clock->contains(dot);
+  };
+  const bool is_transferred = std::ranges::any_of(transfers, reflects_it);
+  if (!is_transferred && !inherited_.contains(dot)) return false;
+  if (!storage::policy_of(delta.key).latest_wins() || is_transactional(delta.key)) return false;
+  const auto object = read(view, delta.key);
+  return is_transferred || (object.ok() && object->context.contains(dot));
+}
+
 absl::Status Replica::apply(Transaction& tx, const Repair& repair, const Transfers& transfers) {
   if (is_transactional(repair.key)) return absl::OkStatus();  // It would be a part of a command.
   const Dot dot = repair.version.dot;
@@ -711,6 +729,7 @@ absl::Status Replica::apply(Transaction& tx, const Repair& repair, const Transfe
   items[0].dots.add(dot);
   // This replica then passes the version on with all that its holders knew.
   items[0].object.context = repair.known;
+  inherit(repair.known);
   if (KV_PLANTED(kRepairMarksBelow)) items[0].dots.add_run({dot.actor, 1, dot.counter});
   if (KV_PLANTED(kRepairOverwrites)) {
     auto mine = read(tx.view, repair.key);
@@ -803,6 +822,7 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
     KV_MARK(kDeltaLost);
   strip(mine, state_.clock);
   if (!mine.context.empty()) KV_MARK(kContextOutlivedPage);
+  if (!mine.context.empty() && !their_clock.empty()) inherit(mine.context);
   if (mine.versions.size() > 1) KV_MARK(kSiblingsJoined);
   // Watchers also hear of writes that lost, and of versions that the join removed without a new dot.
   Clock fresh = dots_to_announce(item, known);

@@ -178,6 +178,10 @@ class Replica {
 
   // Returns and clears the version that beat the last applied delta under last-writer-wins, if any.
   std::optional<Ack::Lost> take_lost() { return std::exchange(lost_, std::nullopt); }
+  // True if a page or read repair has brought the delta's effect ahead of it. take_lost() cannot tell then
+  // whether the write has lost, or was replaced by one that saw it. Call it before applying the delta.
+  bool has_inherited_effect(const storage::View& view, const Delta& delta,
+                            const Transfers& transfers) const;
 
   // Returns whether a duplicate request was undone since the last call (duplicates.h). The caller
   // must spread the correction by anti-entropy, so that no peer gets it without the original write.
@@ -373,6 +377,7 @@ class Replica {
   absl::Status apply_items(Transaction& tx, const std::vector<Item>& items,
                            const Transfers& transfers, const Clock& their_clock,
                            const Clock& deferred = {});
+  void inherit(const Clock& context);  // Adds to `inherited_`.
   // Joins one item with the stored object `before`. `known` is the replica clock without the dots
   // that have just arrived.
   void join_item(Transaction& tx, const Item& item, const Clock& their_clock, const Clock& known,
@@ -441,7 +446,8 @@ class Replica {
   Conflicts conflicts_;
 
   std::optional<Ack::Lost> lost_;  // See take_lost().
-  bool corrected_ = false;         // See take_corrected().
+  Clock inherited_;  // Dots beyond the clock that pages and read repairs have put into contexts.
+  bool corrected_ = false;  // See take_corrected().
 
   // Buffers that keep their memory from one write to the next.
   std::string object_key_;

@@ -308,8 +308,10 @@ absl::Status PushReceiver::on_delta(Step& step, NodeIndex from, Replica& replica
   hlc_.observe(step.now.wall, delta.version.hlc);
   const Partition partition = replica.partition();
   const Dot dot = delta.version.dot;
-  const bool is_repeated = replica.clock().contains(dot);
   const Transfers transfers = transfers_of_(partition);
+  // The acknowledgement of a repeated write does not claim that the write is in order.
+  const bool is_repeated =
+      replica.clock().contains(dot) || replica.has_inherited_effect(step.tx.view, delta, transfers);
   const absl::Status status = replica.apply(step.tx, delta, transfers);
   if (!status.ok()) return status;
   if (!transfers.empty()) KV_MARK(kDeltaRacedSession);

@@ -283,5 +283,41 @@ TEST(Retries, CountOnceIfTheVoteComesBetweenTwoAttempts) {
   }
 }
 
+TEST(LaterWins, AlsoIfAPageBringsTheLossOfAWriteAheadOfTheWrite) {
+  ClusterOptions options = with_format(kLatestFormat);
+  options.core.replication.page = {.bytes = 1, .dots = 1};
+  options.core.replication.overdue_ms = 200;
+  ThreeNodes cluster(options);
+  cluster.isolate(kSpare);
+  cluster.run_for(100);
+  for (const char* key : {"k", "other"})
+    cluster.write_now(kSpare, key, "old", {.level = Level::kOne, .token = {}});
+  cluster.put(kFast, "k", "first");
+  bool do_pages_flow = false;
+  int requests_left = 0;
+  cluster.hold(kFast, kSpare, [&](const Message& message) {
+    if (std::holds_alternative<SyncPage>(message.body)) return !do_pages_flow;
+    if (!std::holds_alternative<SyncRequest>(message.body)) return false;
+    return requests_left == 0 || requests_left-- == 0;
+  });
+  cluster.hold(kSpare, kFast, [](const Message& message) { return is_push(message); });
+  cluster.heal(kFast, kSpare);
+  cluster.run_for(100);
+  const std::uint64_t second =
+      cluster.write(kSpare, "k", "second", {.timeout_ms = 20'000, .token = {}});
+  cluster.run_for(1);
+  do_pages_flow = true;
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.value(kSpare, "k") == "first"; }, 5'000));
+  requests_left = 1;
+  ASSERT_TRUE(cluster.run_until(
+      [&] { return !cluster.object(kFast, cluster.place("k")).context.empty(); }, 5'000));
+  cluster.unclog(kSpare, kFast);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.write_result(second) != nullptr; }, 21'000));
+  if (cluster.write_result(second)->outcome == Outcome::kApplied)
+    EXPECT_EQ(cluster.get("k"), Values{"second"});
+  else
+    EXPECT_EQ(cluster.write_result(second)->outcome, Outcome::kUnknown);
+}
+
 }  // namespace
 }  // namespace kv::sim
