@@ -124,6 +124,8 @@ void BatchCall::resume() {
     const bool is_get = request_.operations(place).has_get();
     const bool is_left_out = is_get && is_full_;
     if (is_get && !is_left_out) ++reading_;
+    if (const auto key = order_.ordered_key_of(place); key.has_value())
+      sessions_.attach(*key, place, *request_.mutable_operations(place));
     lock.unlock();
     if (is_left_out)
       leave_out(place);
@@ -195,6 +197,8 @@ void BatchCall::answered_one(int place) {
   bool is_last = false;
   {
     const MutexLock lock(mutex_);
+    if (const auto key = order_.ordered_key_of(place); key.has_value())
+      sessions_.collect(*key, place, *response_.mutable_results(place));
     order_.on_answered(place);
     is_last = ++answered_ == count_;
     if (!is_last && !may_start_next()) return;

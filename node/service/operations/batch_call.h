@@ -20,6 +20,7 @@
 
 #include "node/base/mutex.h"
 #include "node/service/operations/batch_order.h"
+#include "node/service/operations/batch_sessions.h"
 #include "node/service/operations/operations.h"
 
 namespace kv {
@@ -59,6 +60,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
 
   Mutex mutex_;
   BatchOrder order_ ABSL_GUARDED_BY(mutex_);
+  BatchSessions sessions_ ABSL_GUARDED_BY(mutex_);
   int answered_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_starting_ ABSL_GUARDED_BY(mutex_) = false;  // some thread is at it
   bool is_full_ ABSL_GUARDED_BY(mutex_) = false;

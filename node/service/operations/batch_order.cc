@@ -1,9 +1,12 @@
 #include "node/service/operations/batch_order.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <set>
 #include <string_view>
 #include <tuple>
 
+#include "absl/strings/str_cat.h"
 #include "node/resolution/policy.h"
 #include "node/storage/keys.h"
 
@@ -12,69 +15,63 @@ namespace {
 
 using BatchOperation = v1::BatchRequest::Operation;
 
-// The key, the bucket, and the element or field of a collection.
+// The key, the bucket, and the element or field of a collection, which is empty for the whole key.
 using BatchTarget = std::tuple<std::string_view, std::string_view, std::string>;
 
+std::string leaf_name(const v1::UpdateRequest& update) {
+  if (!update.has_leaf()) return "";
+  const v1::Leaf& leaf = update.leaf();
+  std::string name;
+  for (const std::string& field : leaf.path()) absl::StrAppend(&name, field.size(), ":", field);
+  // The policy "set" may be left out.
+  return absl::StrCat(name, "/", leaf.policy() == "set" ? "" : leaf.policy(), "/", leaf.element());
+}
+
 BatchTarget target_of(const BatchOperation& operation) {
-  std::string leaf = operation.update().leaf().element();
-  for (const std::string& field : operation.update().leaf().path())
-    leaf.append(1, '\0').append(field);
   const auto of = [&](const auto& request) -> BatchTarget {
     const bool is_default = request.bucket() == storage::default_bucket().name;
-    return {request.key(), is_default ? std::string_view() : request.bucket(), std::move(leaf)};
+    return {request.key(), is_default ? std::string_view() : request.bucket(),
+            leaf_name(operation.update())};
   };
   if (operation.has_put()) return of(operation.put());
   if (operation.has_delete_()) return of(operation.delete_());
   return operation.has_update() ? of(operation.update()) : of(operation.get());
 }
 
-// What decides whether an operation has to wait for the one before it on its key.
-struct OrderTraits {
-  bool is_get = false;
-  bool asks_first = false;  // it may ask other replicas before it writes
-  bool commutes = false;    // with other writes that do
-  bool overwrites = false;  // the key's value afterwards does not depend on earlier writes
+// What decides whether an operation may share a round with the one before it on its key.
+enum class OrderClass : std::uint8_t {
+  kGet,
+  kCommuting,  // a write that commutes with others of this class
+  kOverwrite,  // the key's value afterwards does not depend on earlier writes
+  kOther,
 };
 
-OrderTraits order_traits(const BatchOperation& operation, PolicyKind kind) {
-  if (operation.has_get()) return {.is_get = true};
-  const auto may_be_retry = [](const auto& write) {
-    return !write.request_id().empty() && !write.first_attempt();
-  };
+OrderClass order_class(const BatchOperation& operation, PolicyKind kind, bool is_addressed_whole) {
+  if (operation.has_get()) return OrderClass::kGet;
   if (operation.has_update()) {
-    const bool adds = operation.update().has_add();
-    return {.asks_first = !adds || may_be_retry(operation.update()),
-            .commutes = adds,
-            .overwrites = !adds};
+    // Its neighbours may be about other leaves, which it does not overwrite.
+    if (is_addressed_whole && operation.update().has_leaf()) return OrderClass::kOther;
+    return operation.update().has_add() ? OrderClass::kCommuting : OrderClass::kOverwrite;
   }
-  const auto of = [&](const auto& write, bool is_put) -> OrderTraits {
-    if (kind == PolicyKind::kRedis) return {};  // it becomes a command
+  const auto of = [&](const auto& write, bool is_put) {
     const Policy& rules = policy(kind);
-    if (write.condition() == v1::IF_ABSENT || write.condition() == v1::IF_CURRENT ||
+    if (write.condition() != v1::CONDITION_UNSPECIFIED || !write.token().empty() ||
         (is_put && rules.first_wins()))
-      return {.asks_first = true};
-    const bool merges = is_put && rules.any_order();
-    const bool needs_state = !rules.is_ordered() && !(is_put && rules.keeps_each());
-    return {.asks_first = needs_state || may_be_retry(write),
-            .commutes = merges && write.token().empty(),
-            .overwrites = !merges && write.token().empty()};
+      return OrderClass::kOther;
+    return is_put && rules.any_order() ? OrderClass::kCommuting : OrderClass::kOverwrite;
   };
   return operation.has_put() ? of(operation.put(), true) : of(operation.delete_(), false);
 }
 
 // For each of the operations on one key, whether it waits until all earlier ones are answered.
-std::vector<bool> round_starts(const std::vector<OrderTraits>& operations) {
+std::vector<bool> round_starts(const std::vector<OrderClass>& operations) {
   std::vector<bool> starts{true};
-  bool round_asks = operations.front().asks_first;
   for (std::size_t i = 1; i < operations.size(); ++i) {
-    const OrderTraits& previous = operations[i - 1];
-    const OrderTraits& current = operations[i];
+    const OrderClass current = operations[i];
     // In a series of overwrites the last one decides the value, so only that one has to wait.
-    const bool is_inside_series = previous.overwrites && current.overwrites && current.asks_first &&
-                                  i + 1 < operations.size() && operations[i + 1].overwrites;
-    const bool may_overtake = is_inside_series || (previous.commutes && current.commutes);
-    starts.push_back(previous.is_get != current.is_get || (round_asks && !may_overtake));
-    round_asks = current.asks_first || (round_asks && !starts.back());
+    const bool ends_series = current == OrderClass::kOverwrite &&
+                             (i + 1 == operations.size() || operations[i + 1] != current);
+    starts.push_back(current != operations[i - 1] || current == OrderClass::kOther || ends_series);
   }
   return starts;
 }
@@ -85,9 +82,18 @@ BatchOrder::BatchOrder(const v1::BatchRequest& request) : request_(request) {
   std::map<BatchTarget, std::vector<int>> places_by_target;
   for (int place = 0; place < request.operations_size(); ++place)
     places_by_target[target_of(request.operations(place))].push_back(place);
-  for (auto& [target, places] : places_by_target)
-    if (places.size() > 1)
-      shared_keys_.push_back({std::string(std::get<1>(target)), std::move(places)});
+  for (auto next = places_by_target.begin(); next != places_by_target.end();) {
+    auto& [target, places] = *next++;
+    const auto& [key, bucket, leaf] = target;
+    // An operation on a whole key is also ordered with those on its leaves, which follow in the map.
+    for (; leaf.empty() && next != places_by_target.end() && std::get<0>(next->first) == key &&
+           std::get<1>(next->first) == bucket;
+         ++next)
+      places.insert(places.end(), next->second.begin(), next->second.end());
+    if (places.size() < 2) continue;
+    std::ranges::sort(places);
+    shared_keys_.push_back({std::string(bucket), std::move(places), leaf.empty()});
+  }
 }
 
 std::vector<std::string> BatchOrder::buckets_to_look_up() const {
@@ -98,19 +104,21 @@ std::vector<std::string> BatchOrder::buckets_to_look_up() const {
 
 void BatchOrder::plan(const std::map<std::string, PolicyKind>& policies) {
   std::set<int> waiting;
-  for (const SharedKey& key : shared_keys_) {
-    const auto kind = policies.find(key.bucket);
-    // Operations in an unknown bucket fail, and strict keys have a queue of their own.
-    if (kind == policies.end() || kind->second == PolicyKind::kStrict) continue;
-    std::vector<OrderTraits> traits;
-    traits.reserve(key.places.size());
+  for (std::size_t index = 0; index < shared_keys_.size(); ++index) {
+    const SharedKey& key = shared_keys_[index];
+    // If only the lookup has failed, the operations may still succeed, so they need an order too.
+    const auto known = policies.find(key.bucket);
+    const PolicyKind kind = known != policies.end() ? known->second : PolicyKind::kLww;
+    std::vector<OrderClass> classes;
+    classes.reserve(key.places.size());
     for (const int place : key.places)
-      traits.push_back(order_traits(request_.operations(place), kind->second));
-    const std::vector<bool> starts = round_starts(traits);
+      classes.push_back(order_class(request_.operations(place), kind, key.is_addressed_whole));
+    const std::vector<bool> starts = round_starts(classes);
+    if (std::count(starts.begin(), starts.end(), true) == 1) continue;
     const std::size_t first_round = rounds_.size();
     for (std::size_t i = 0; i < key.places.size(); ++i) {
       const int place = key.places[i];
-      if (starts[i]) rounds_.emplace_back();
+      if (starts[i]) rounds_.push_back({.key = index});
       const std::size_t round = rounds_.size() - 1;
       round_of_[place] = round;
       ++rounds_[round].unanswered;
@@ -126,6 +134,11 @@ void BatchOrder::plan(const std::map<std::string, PolicyKind>& policies) {
 
 std::optional<int> BatchOrder::next() const {
   return ready_.empty() ? std::nullopt : std::optional(ready_.front());
+}
+
+std::optional<std::size_t> BatchOrder::ordered_key_of(int place) const {
+  const auto index = round_of_.find(place);
+  return index == round_of_.end() ? std::nullopt : std::optional(rounds_[index->second].key);
 }
 
 void BatchOrder::on_answered(int place) {

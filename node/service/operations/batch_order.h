@@ -1,10 +1,10 @@
 // Decides when each operation of a batch may start. Not thread-safe.
 //
-// Operations on one key must take effect in the order of the batch. Usually it is enough to start
-// them in that order. But some writes first ask the other replicas
-// (node/coordinator/pre_write_query.h), and a later operation could overtake them. So the later
-// operations on that key wait until such a write has been answered. Gets and writes of one key
-// also wait for each other, since they may be served by different replicas. Other keys do not wait.
+// Operations on one key must take effect in the order of the batch. Starting them in that order is
+// not enough: a write may first query other replicas or be retried at another coordinator, and a get
+// may be served by another replica. So they run in rounds, and a round starts when the previous one
+// has been answered. Operations share a round only if their order does not affect the key's value.
+// Operations on different keys never wait for each other.
 #pragma once
 
 #include <deque>
@@ -35,21 +35,26 @@ class BatchOrder {
   void pop_next() { ready_.pop_front(); }
   void on_answered(int place);
 
+  // Returns a number that identifies the operation's key, if that key has more than one round.
+  std::optional<std::size_t> ordered_key_of(int place) const;
+
  private:
   // Operations on one key that may be in progress together.
   struct Round {
+    std::size_t key = 0;  // an index into shared_keys_
     int unanswered = 0;
     std::vector<int> successors{};  // the places of the key's next round
   };
   struct SharedKey {
     std::string bucket;
     std::vector<int> places;
+    bool is_addressed_whole = false;  // Some operation names no leaf.
   };
 
   const v1::BatchRequest& request_;
   std::vector<SharedKey> shared_keys_;
   std::vector<Round> rounds_;
-  std::map<int, std::size_t> round_of_;  // by place, for the operations on shared keys
+  std::map<int, std::size_t> round_of_;  // by place, for the keys with several rounds
   std::deque<int> ready_;
 };
 

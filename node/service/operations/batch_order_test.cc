@@ -43,23 +43,50 @@ class BatchOrderTest : public testing::Test {
   std::optional<BatchOrder> order_;
 };
 
-TEST_F(BatchOrderTest, PlainLwwWritesWaitOnlyForGets) {
-  put("a");
-  del("a");
+TEST_F(BatchOrderTest, GetsAndWritesWaitForEachOther) {
   put("a");
   get("a");
+  get("a");
   del("a");
-  EXPECT_EQ(plan(PolicyKind::kLww), "0 1 2");
-  answer(0);
-  EXPECT_EQ(answer(2), "");
-  EXPECT_EQ(answer(1), "3");
-  EXPECT_EQ(answer(3), "4");
+  for (const PolicyKind kind : {PolicyKind::kLww, PolicyKind::kStrict, PolicyKind::kRedis}) {
+    EXPECT_EQ(plan(kind), "0");
+    EXPECT_EQ(answer(0), "1 2");
+    EXPECT_EQ(answer(2), "");
+    EXPECT_EQ(answer(1), "3");
+  }
 }
 
-TEST_F(BatchOrderTest, AWriteThatMayBeARetryIsNotOvertaken) {
-  put("a").set_request_id("id");
+TEST_F(BatchOrderTest, APlainWriteIsNotOvertakenAtAnotherCoordinator) {
+  put("a");
   del("a");
   EXPECT_EQ(plan(PolicyKind::kLww), "0");
+}
+
+TEST_F(BatchOrderTest, ConditionalWritesRunOneAtATime) {
+  for (int i = 0; i < 3; ++i) put("a").set_condition(v1::IF_ABSENT);
+  EXPECT_EQ(plan(PolicyKind::kStrict), "0");
+  EXPECT_EQ(answer(0), "1");
+}
+
+TEST_F(BatchOrderTest, AdditionsToAStrictKeyShareARound) {
+  for (int i = 0; i < 3; ++i) update("").set_add(1);
+  EXPECT_EQ(plan(PolicyKind::kStrict), "0 1 2");
+}
+
+TEST_F(BatchOrderTest, AnOperationOnAWholeKeyIsOrderedWithThoseOnItsLeaves) {
+  update("v").set_put("restored");
+  get("");
+  EXPECT_EQ(plan(PolicyKind::kRedis), "0");
+  EXPECT_EQ(answer(0), "1");
+}
+
+TEST_F(BatchOrderTest, LeavesOfDifferentPoliciesAreOrderedSeparately) {
+  for (const char* leaf_policy : {"register", "register", "flag"}) {
+    v1::UpdateRequest& added = update("a");
+    added.mutable_leaf()->set_policy(leaf_policy);
+    added.set_remove(true);
+  }
+  EXPECT_EQ(plan(PolicyKind::kMap), "0 2");
 }
 
 TEST_F(BatchOrderTest, OfManyOverwritesOnlyTheLastWaits) {
