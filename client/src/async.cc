@@ -436,6 +436,7 @@ Waiting write_call(absl::string_view key, const WriteOptions& options, Async::Wr
   call.operation.key = std::string(key);
   call.operation.token = options.token;
   call.operation.condition = options.condition;
+  call.operation.restored = options.restored;
   call.operation.ttl = options.ttl;
   call.operation.expires_ms = options.expires_ms;
   call.operation.request_id = options.request_id;

@@ -92,6 +92,7 @@ v1::PutRequest put_request(absl::string_view key, absl::string_view value,
                            const WriteOptions& options) {
   auto request = write_request<v1::PutRequest>(key, options);
   request.set_value(text(value));
+  request.set_restored(options.restored);
   request.set_ttl_ms(static_cast<std::uint64_t>(options.ttl.count()));
   request.set_expires_ms(options.expires_ms);
   request.set_token(options.token);
@@ -158,6 +159,7 @@ v1::BatchRequest batch_request(const std::vector<Operation>& operations,
     v1::BatchRequest::Operation* added = request.add_operations();
     write.token = operation.token;
     write.condition = operation.condition;
+    write.restored = operation.restored;
     write.ttl = operation.ttl;
     write.expires_ms = operation.expires_ms;
     write.request_id = operation.request_id;

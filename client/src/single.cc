@@ -21,6 +21,7 @@ WriteOptions write_options_of(const Operation& operation, const BatchOptions& ba
   options.token = operation.token;
   options.durability = batch.durability;
   options.condition = operation.condition;
+  options.restored = operation.restored;
   options.ttl = operation.ttl;
   options.expires_ms = operation.expires_ms;
   options.request_id = operation.request_id;

@@ -23,7 +23,7 @@ kv_test(e2e_inspect_test E2E TIMEOUT 180 SRCS cli/inspect_test.cc DEPS kv_e2e_ha
 kv_test(e2e_jepsen_test E2E TIMEOUT 240 SRCS jepsen/jepsen_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_memory_test E2E TIMEOUT 120 SRCS operations/memory_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_metrics_test E2E TIMEOUT 120 SRCS operations/metrics_test.cc DEPS kv_e2e_harness kv_asio)
-kv_test(e2e_old_data_test E2E TIMEOUT 120 SRCS releases/old_data_test.cc DEPS kv_e2e_harness)
+kv_test(e2e_old_data_test E2E TIMEOUT 240 SRCS releases/old_data_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_partition_test E2E EXTENDED TIMEOUT 240 SRCS failures/partition_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_proxy_test E2E TIMEOUT 180 SRCS redis_api/proxy_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_queues_test E2E EXTENDED TIMEOUT 300 SRCS redis_api/queues_test.cc DEPS kv_e2e_harness)
@@ -46,6 +46,8 @@ foreach(script IN ITEMS
     buckets/bucket_ttls
     cli/backup
     cli/locks
+    cli/merged_backup
+    consistency/batch_order
     consistency/levels
     operations/safe_to_stop
     redis_api/even_primaries

@@ -24,6 +24,10 @@ constexpr std::int64_t kMaxSnapshotAgeMs = 24LL * 3600 * 1000;
 // At one replica; concurrent writes at several may make more.
 constexpr std::size_t kMaxSiblings = 100;
 constexpr std::size_t kMaxSiblingBytes = 4 * 1024 * 1024;
+// The same for siblings from a backup. They exceed what kMaxReplicas replicas can accept apart from
+// each other, and the key still fits into one message between nodes or to a client.
+constexpr std::size_t kMaxRestoredSiblings = 2000;
+constexpr std::size_t kMaxRestoredSiblingBytes = 48 * 1024 * 1024;
 
 // What a replica keeps of versions that lost unseen, per partition; the oldest go first (node/replica/conflicts.h).
 constexpr std::size_t kMaxConflicts = 1000;

@@ -684,6 +684,8 @@ void Core::persist(Step& step) {
     if (replicas_.at(partition).flush(effects_.batch)) syncs_.mark_unsynced(partition);
   events.changed.clear();
   events.logged = 0;
+  if (auto warning = events.full_keys.take_warning(step.now.mono); warning.has_value())
+    step.effects.warnings.push_back(*std::move(warning));
   if (step.outbox.wants_sync) syncs_.hurry();
   const bool has_unsynced_timelines = timelines_->flush(step);
   const bool has_unsynced_votes = has_unsynced_timelines || strict_.awaits_sync() ||
@@ -712,6 +714,8 @@ CoreStatus Core::status(Now now) const {
     status.stored_indexes += keyspace_of(replica).indexes().catalog().keys().size();
     status.stored_index_resets += keyspace_of(replica).indexes().resets();
   }
+  for (const FullKey& key : local_.events().full_keys.listed())
+    if (replicas_.contains(key.partition)) status.full_keys.push_back(key);
   status.request_filter_bytes = local_.request_filter_bytes();
   status.key_cache_bytes = local_.key_cache().bytes();
   status.max_key_cache_bytes = local_.key_cache().budget();

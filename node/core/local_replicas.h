@@ -39,6 +39,7 @@ class LocalReplicas {
   // Callers may change the replicas, but not add or remove any.
   Replicas& replicas() { return replicas_; }
   ReplicaEvents& events() { return events_; }
+  const ReplicaEvents& events() const { return events_; }
   KeyspaceEvents& keyspace_events() { return keyspace_events_; }
   const KeyspaceEvents& keyspace_events() const { return keyspace_events_; }
   KeyCache& key_cache() { return key_cache_; }

@@ -88,6 +88,8 @@ CoreStatus sum_of(const std::vector<CoreStatus>& shards) {
     for (const auto& [name, region] : one->regions) sum.regions[name].join(region);
     for (const auto& [task, backlog] : one->maintenance_backlog)
       sum.maintenance_backlog[task] += backlog;
+    for (const FullKey& key : one->full_keys)
+      if (sum.full_keys.size() < FullKeys::kMaxListed) sum.full_keys.push_back(key);
     sum.skewed |= one->skewed;
     // A shard may know of a later version of the topology, with more nodes.
     sum.peers.resize(std::max(sum.peers.size(), one->peers.size()));

@@ -13,6 +13,7 @@
 #include "node/core/maintenance.h"
 #include "node/core/options.h"
 #include "node/redis/eviction/size_limit.h"
+#include "node/replica/full_keys.h"
 #include "node/replication/replication.h"
 #include "node/replication/scrub.h"
 #include "node/strict/rounds.h"
@@ -56,6 +57,7 @@ struct CoreStatus : CoreCounters {
   StrictCounters strict;
   std::map<std::string, redis::DatabaseStatus> databases;  // Those with a size limit, by name.
   MaintenanceBacklog maintenance_backlog;
+  std::vector<FullKey> full_keys;
 };
 
 // Returns a status in which only the figures about the replicas, their peers and other regions are set.

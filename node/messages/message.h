@@ -188,6 +188,7 @@ struct KeyWrite {
   Preference preference{};
   Hlc expired_before{};  // The writer knows that versions with earlier timestamps have expired.
   Attempt attempt{};     // Of `request`. The coordinator sets it, so it is not forwarded either.
+  bool is_restored = false;  // A sibling from a backup, for which kRestoredSiblingLimits hold.
   bool operator==(const KeyWrite&) const = default;
 };
 

@@ -132,6 +132,7 @@ void encode_write(const KeyWrite& write, Record::ForwardRequest* record) {
   record->set_ttl_ms(write.ttl_ms);
   record->set_expires_ms(write.expires_ms);
   record->set_bulk(write.is_bulk);
+  record->set_restored(write.is_restored);
   record->set_after(write.after.bits);
   if (write.request.has_value()) encode_id(*write.request, record->mutable_request_id());
 }
@@ -630,6 +631,7 @@ ForwardRequest decode(Reader& in, const Record::ForwardRequest& record) {
              "expiry out of range");
   write.expires_ms = record.expires_ms();
   write.is_bulk = record.bulk();
+  write.is_restored = record.restored();
   write.after = in.hlc(record.after());
   if (record.has_request_id()) write.request = decode_id(record.request_id());
   request.asked = record.asked();

@@ -350,6 +350,11 @@ CopyHint Replica::commit(Transaction& tx, const ObjectChange& change) {
   const bool is_copy = change.cause == ChangeCause::kCopy;
   if (!is_copy) reindex(tx.batch, change.key, *change.before, *change.after);
   if (!state_.is_transactional && is_transactional(change.key)) mark_transactional();
+  if (events_ != nullptr) {
+    const Object without_siblings;  // A copy leaves at most one version.
+    events_->full_keys.on_change(partition_, change.key,
+                                 is_copy ? without_siblings : *change.after);
+  }
   ObjectObserver* const observer = owner_;
   const CopyHint hint = observer != nullptr ? observer->before_store(tx, change) : CopyHint{};
 
@@ -495,7 +500,10 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
     requests.back().amount = amount_of(policy, write.value);
   }
   auto change = policy.admit(seen_by_client, dot, std::move(write.value),
-                             token.has_value() ? &token->context : nullptr);
+                             token.has_value() ? &token->context : nullptr,
+                             write.is_restored ? kRestoredSiblingLimits : SiblingLimits{});
+  if (absl::IsFailedPrecondition(change.status()) && events_ != nullptr)
+    events_->full_keys.on_rejected_put(partition_, key, seen_by_client);
   if (!change.ok()) return change.status();
   if (rules.omits_reset) change = Change{{}, std::move(change->context)};
   if (observed != nullptr) change->context.join(observed->superseded);

@@ -8,6 +8,7 @@
 
 #include "node/base/time.h"
 #include "node/base/types.h"
+#include "node/replica/full_keys.h"
 
 namespace kv {
 
@@ -26,6 +27,8 @@ struct ReplicaEvents {
     std::size_t bytes;  // The size of the value.
   };
   std::vector<ToExpire> to_expire;
+
+  FullKeys full_keys;
 };
 
 }  // namespace kv

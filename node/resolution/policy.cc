@@ -67,9 +67,14 @@ const PolicyEntry& entry_of(PolicyKind kind) {
 Policy::Policy(PolicyKind kind) : entry_(entry_of(kind)) {}
 
 absl::StatusOr<Change> Policy::admit(const Object& current, Dot next,
-                                     std::optional<std::string> value, const Clock* token) const {
-  if (value.has_value()) return admit_put(current, next, *std::move(value), token);
-  return admit_delete(current, token != nullptr ? *token : dots_of(current));
+                                     std::optional<std::string> value, const Clock* token,
+                                     SiblingLimits limits) const {
+  if (!value.has_value())
+    return admit_delete(current, token != nullptr ? *token : dots_of(current));
+  absl::StatusOr<Change> put = admit_put(current, next, *std::move(value), token);
+  if (put.ok())
+    if (absl::Status room = check_room(current, *put, limits); !room.ok()) put = std::move(room);
+  return put;
 }
 
 bool is_policy(char kind) {

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "node/base/limits.h"
 #include "node/resolution/object.h"
 #include "proto/shared/policies.h"
 
@@ -30,6 +31,13 @@ struct Change {
   Clock context;                     // what it supersedes
   WallMs expires{};                  // as Version has it
 };
+
+// The siblings that a put may leave in its key.
+struct SiblingLimits {
+  std::size_t count = kMaxSiblings;
+  std::size_t bytes = kMaxSiblingBytes;
+};
+constexpr SiblingLimits kRestoredSiblingLimits{kMaxRestoredSiblings, kMaxRestoredSiblingBytes};
 
 class Policy {
  public:
@@ -44,6 +52,9 @@ class Policy {
   bool adds() const { return entry_.adds; }
   bool any_order() const { return entry_.any_order; }
   bool keeps_each() const { return entry_.keeps_each; }
+  bool has_siblings() const {
+    return entry_.kind == PolicyKind::kSiblings || entry_.kind == PolicyKind::kCustom;
+  }
   // Of two writes that have not seen each other, the later one is shown.
   bool latest_wins() const { return entry_.is_ordered || (entry_.shows_one && !entry_.first_wins); }
   bool first_wins() const { return entry_.first_wins; }
@@ -54,7 +65,7 @@ class Policy {
   // token that came with it, or null. `next`: the dot that it will get. A refused write has changed nothing: ALREADY_EXISTS,
   // FAILED_PRECONDITION, INVALID_ARGUMENT or OUT_OF_RANGE, and the message says what to do.
   absl::StatusOr<Change> admit(const Object& current, Dot next, std::optional<std::string> value,
-                               const Clock* token) const;
+                               const Clock* token, SiblingLimits limits = {}) const;
 
   // Removes the versions that lose. The winner must depend only on the set, never on the order of
   // arrival: for any two sets, resolve(A + B) == resolve(resolve(A) + B), or replicas would
@@ -69,6 +80,10 @@ class Policy {
 
   virtual absl::StatusOr<Change> admit_put(const Object& current, Dot next, std::string value,
                                            const Clock* token) const = 0;
+  virtual absl::Status check_room(const Object& /*current*/, const Change& /*put*/,
+                                  SiblingLimits /*limits*/) const {
+    return absl::OkStatus();
+  }
   // A delete supersedes what its token has seen, or without one all of `current`.
   virtual Change admit_delete(const Object& /*current*/, Clock seen) const {
     return {std::nullopt, std::move(seen)};

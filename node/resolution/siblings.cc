@@ -1,5 +1,4 @@
 #include "absl/strings/str_cat.h"
-#include "node/base/limits.h"
 #include "node/base/simulation.h"
 #include "node/resolution/policy.h"
 
@@ -7,8 +6,8 @@ namespace kv {
 namespace {
 
 // Keeps all concurrent values for the client to resolve, by a write with the token of its read. A put without a token
-// supersedes nothing; a delete without one, all current values. A put that would make more than kMaxSiblings or
-// kMaxSiblingBytes of them is refused.
+// supersedes nothing; a delete without one, all current values. A put that would exceed the SiblingLimits is
+// refused.
 //
 // Policy custom is the same, in buckets whose nodes merge siblings by a function of the user's (node/service/merge/merging.h):
 // a put there comes with the token of the read that it was merged with, and a reader is shown all of them merged. To replicas,
@@ -22,8 +21,6 @@ class Siblings final : public Policy {
     Change change{std::move(value), token != nullptr ? *token : Clock{}};
     if (KV_PLANTED(kBlindPutSupersedes) && token == nullptr) change.context = dots_of(current);
     if (KV_PLANTED(kMergedPutTakesAll) && !keeps_each()) change.context.join(dots_of(current));
-    const absl::Status room = check_room(current, change);
-    if (!room.ok()) return room;
     return change;
   }
 
@@ -32,7 +29,8 @@ class Siblings final : public Policy {
   }
 
  private:
-  static absl::Status check_room(const Object& current, const Change& change) {
+  absl::Status check_room(const Object& current, const Change& change,
+                          SiblingLimits limits) const override {
     std::size_t siblings = 0;
     std::size_t bytes = change.value->size();
     for (const Version& version : current.versions) {
@@ -41,11 +39,11 @@ class Siblings final : public Policy {
       bytes += version.value.has_value() ? version.value->size() : 0;
     }
     if (siblings == 0) return absl::OkStatus();  // a value alone has its own limit
-    if (siblings < kMaxSiblings && bytes <= kMaxSiblingBytes) return absl::OkStatus();
+    if (siblings < limits.count && bytes <= limits.bytes) return absl::OkStatus();
     KV_MARK(kSiblingsRefused);
     return absl::FailedPreconditionError(
         absl::StrCat("the key would have ", siblings + 1, " siblings of ", bytes,
-                     " bytes; the limits are ", kMaxSiblings, " and ", kMaxSiblingBytes,
+                     " bytes; the limits are ", limits.count, " and ", limits.bytes,
                      " bytes. Read it and write with the token of that read"));
   }
 };

@@ -1,5 +1,7 @@
 #include "node/service/status.h"
 
+#include "node/storage/keys.h"
+
 namespace kv {
 
 #define KV_COPY(name) out->set_##name(from.name);
@@ -29,6 +31,13 @@ void to_proto(const CoreStatus& from, v1::StatusResponse* out) {
     v1::StatusResponse::MaintenanceTask* const task = out->add_maintenance_tasks();
     task->set_name(name);
     task->set_backlog(backlog);
+  }
+  for (const FullKey& key : from.full_keys) {
+    v1::StatusResponse::FullKey* const full = out->add_full_keys();
+    full->set_bucket(std::string(storage::bucket_of(key.key)));
+    full->set_key(std::string(storage::user_key_of(key.key)));
+    full->set_siblings(key.siblings);
+    full->set_bytes(key.bytes);
   }
   for (const auto& [name, status] : from.databases) {
     v1::StatusResponse::Database* const database = out->add_databases();

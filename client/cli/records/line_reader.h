@@ -20,9 +20,9 @@ struct Line {
 
 class LineReader {
  public:
-  // A line longer than this is reported as too long and skipped. It has room for any key and value
-  // in any spelling.
-  static constexpr std::size_t kMaxLine = 32 * 1024 * 1024;
+  // A line longer than this is reported as too long and skipped. It has room for any record in any
+  // spelling. The longest is a Redis hash field whose name and value are 4 MiB of escapes each.
+  static constexpr std::size_t kMaxLine = 64 * 1024 * 1024;
 
   explicit LineReader(std::istream& in, std::size_t max_line = kMaxLine)
       : in_(in), max_line_(max_line) {}

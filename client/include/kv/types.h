@@ -227,6 +227,9 @@ struct WriteOptions {
   // A strict key that is written often needs it (docs/strict.md).
   bool first_attempt = false;
   std::string sticky_to{};  // as in ReadOptions
+  // Of a put by an admin: the value is a sibling from a backup. Higher limits hold for the key's
+  // siblings, and no merge function is called (docs/backup.md).
+  bool restored = false;
 };
 
 // One piece of what a set or map holds.
@@ -273,6 +276,7 @@ struct Operation {
   std::int64_t expires_ms = 0;             // of a put or an update; as in WriteOptions
   bool first_attempt = false;              // with a request_id; as in WriteOptions
   Condition condition = Condition::kNone;  // of a put or a delete
+  bool restored = false;                   // of a put; as in WriteOptions
 };
 
 struct BatchOptions {

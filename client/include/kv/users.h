@@ -60,6 +60,8 @@ struct UserChange {
   // At most one of these two. Channels need a cluster with disk format 2.
   std::optional<std::vector<std::string>> channels{};  // in place of all that it has
   bool default_channels = false;                       // unsets Permissions::channels
+  // The user is from a backup, and may have more rights and channels than a change may set.
+  bool restored = false;
 };
 
 struct UserOptions {

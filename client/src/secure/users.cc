@@ -117,6 +117,7 @@ Result<User> set_user(Cluster& cluster, v1::SetUserRequest::Mode mode, const Use
   if (change.password.has_value()) request.set_password(*change.password);
   if (change.password_hash.has_value()) request.set_password_hash(*change.password_hash);
   if (change.no_password) request.set_no_password(true);
+  request.set_restored(change.restored);
   const auto user = ask_admin(cluster, {RequestKind::kWrite, options.timeout},
                               &v1::Admin::Stub::SetUser, request);
   if (!user.ok()) return user.failure();

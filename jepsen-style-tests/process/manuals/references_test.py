@@ -30,7 +30,7 @@ SECTIONS = {
     "Security": "access_|users|login_|tls|certificate_|connections",
     "Replication": "peer_|anti_entropy_|scrub_|replicas_|markers|.*dot_log_|rolled_back_|staged_repair_|waiting_command_",
     "Memory and disk": "disk_|.*memory_|.*key_cache_",
-    "Requests": "request|pending_|queued_|reads_|merges_|shared_stream|strict_",
+    "Requests": "request|pending_|queued_|reads_|merges_|full_key_|shared_stream|strict_",
     "The node": "",
 }
 # By the ending of a constant's name, from the largest unit to the smallest.
@@ -53,7 +53,7 @@ def run_until_it_succeeds(*command: str | Path) -> None:
 
 
 def scrape_metrics() -> str:
-    """Some metrics appear only with regions, with a size limit, or after a request, so this cluster has all three."""
+    """Some metrics appear only with regions, with a size limit, with a full key, or after a request, so this cluster has them all."""
     free = free_ports()
     nodes = {name: {port: f"127.0.0.1:{next(free)}" for port in ("client", "peer", "redis", "metrics")} for name in ("eu", "us")}
     settings = 'cluster = "c"\npartitions = 4\nreplicas = 2\n'
@@ -67,6 +67,9 @@ def scrape_metrics() -> str:
             running.callback(running.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL)).kill)
         eu = nodes["eu"]
         run_until_it_succeeds(BIN / "kv", "--endpoints", eu["client"], "put", "key", "value")
+        kv = (BIN / "kv", "--endpoints", eu["client"])
+        run_until_it_succeeds(*kv, "bucket", "create", "carts", "--policy", "siblings", "--level", "all")
+        subprocess.run([*kv, "--bucket", "carts", "import", "-"], input=b"key\tvalue\n" * 100, capture_output=True, check=True)
         redis = ("redis-cli", "-e", "-u", f"redis://{eu['redis']}")
         run_until_it_succeeds(*redis, "CONFIG", "SET", "maxmemory", "100mb")
         run_until_it_succeeds(*redis, "SET", "key", "value")
@@ -76,7 +79,7 @@ def scrape_metrics() -> str:
             with without_proxy.open(f"http://{eu['metrics']}/metrics", timeout=60) as answer:
                 return answer.read().decode()
 
-        for late in ("dunlin_database_", "dunlin_request_duration_", "dunlin_redis_command_duration_"):
+        for late in ("dunlin_database_", "dunlin_full_key_siblings{", "dunlin_request_duration_", "dunlin_redis_command_duration_"):
             wait_for(f"the metrics {late}*", lambda: late in fetch())
         return fetch()
 

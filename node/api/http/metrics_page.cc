@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -181,6 +182,19 @@ void add_databases(Page& page, const v1::StatusResponse& status) {
   }
 }
 
+// Without their names, the keys of one bucket have the same labels, and the largest stands for all.
+void add_full_keys(Page& page, const v1::StatusResponse& status) {
+  std::map<Labels, std::uint64_t> siblings;
+  for (const auto& full : status.full_keys()) {
+    std::uint64_t& most =
+        siblings[{{"bucket", full.bucket()}, {"key", absl::CHexEscape(full.key())}}];
+    most = std::max(most, full.siblings());
+  }
+  page.begin("dunlin_full_key_siblings", "siblings of a key that has reached the limit of siblings",
+             MetricType::kGauge);
+  for (const auto& [labels, count] : siblings) page.value("", labels, static_cast<double>(count));
+}
+
 void add_connections(Page& page, const v1::StatusResponse& status) {
   for (const auto& port : status.connections())
     for (const bool is_tls : {false, true})
@@ -273,6 +287,7 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
   add_peers(page, status);
   add_regions(page, status);
   add_databases(page, status);
+  add_full_keys(page, status);
   add_connections(page, status);
   for (const auto& use : status.memory_uses())
     page.add("dunlin_memory_charged_bytes",

@@ -69,7 +69,7 @@ absl::Status Decompressor::take(std::string_view block,
   std::string_view left(frames_);
   while (left.size() >= kFrameHead) {
     if (frame_head(left) > kMaxFrameBytes)  // as that of a control frame is
-      return absl::InvalidArgumentError("a compressed message is larger than 32 MiB");
+      return absl::InvalidArgumentError("a compressed message is larger than 64 MiB");
     const std::optional<Frame> frame = take_frame(left);
     if (!frame.has_value()) break;
     receive(frame->bytes);

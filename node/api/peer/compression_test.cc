@@ -78,9 +78,9 @@ TEST_F(Compression, ABlockThatGrowsTooMuchIsRejected) {
 }
 
 TEST_F(Compression, AMessageThatIsTooLargeIsRejectedAtItsHead) {
-  static_assert(kMaxFrameBytes == 0x02000000);
-  carry_frames(std::string("\x01\x00\x00\x02", kFrameHead));
-  EXPECT_EQ(status_.message(), "a compressed message is larger than 32 MiB");
+  static_assert(kMaxFrameBytes == 0x04000000);
+  carry_frames(std::string("\x01\x00\x00\x04", kFrameHead));
+  EXPECT_EQ(status_.message(), "a compressed message is larger than 64 MiB");
 }
 
 }  // namespace

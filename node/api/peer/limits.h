@@ -7,7 +7,7 @@ namespace kv {
 
 // A frame is closed at this size; one message may exceed it.
 constexpr std::size_t kFrameBytes = 1 << 20;
-constexpr int kMaxFrameBytes = 32 << 20;            // what gRPC accepts
+constexpr int kMaxFrameBytes = 64 << 20;            // A key travels with all its siblings.
 constexpr std::size_t kMaxWaitingBytes = 64 << 20;  // for a connection that shares no SendQueues
 constexpr std::size_t kMaxEarlyBytes = 1 << 20;     // for a peer that was not reached yet
 constexpr int kEarlyMs = 2000;                      // and so long they wait for it

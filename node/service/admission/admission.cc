@@ -71,7 +71,9 @@ AdmissionRule rule_for(const v1::LeavesRequest& request) {
   return for_read(request, RequestKind::kLeaves);
 }
 AdmissionRule rule_for(const v1::PutRequest& request) {
-  return for_write(request, RequestKind::kPut, request.condition());
+  AdmissionRule rule = for_write(request, RequestKind::kPut, request.condition());
+  if (request.restored()) rule.permission = for_admin("restore siblings").permission;
+  return rule;
 }
 AdmissionRule rule_for(const v1::DeleteRequest& request) {
   return for_write(request, RequestKind::kDelete, request.condition());

@@ -123,8 +123,8 @@ absl::Status check_user_name(std::string_view name) {
   return absl::OkStatus();
 }
 
-absl::Status check_rights(const v1::SetUserRequest::Rights& rights) {
-  if (rights.rights_size() > kMaxRights)
+absl::Status check_rights(const v1::SetUserRequest::Rights& rights, bool is_restored) {
+  if (!is_restored && rights.rights_size() > kMaxRights)
     return absl::InvalidArgumentError(
         absl::StrCat(rights.rights_size(), " permissions; the limit is ", kMaxRights));
   for (const v1::Right& right : rights.rights()) {
@@ -140,8 +140,8 @@ absl::Status check_rights(const v1::SetUserRequest::Rights& rights) {
   return absl::OkStatus();
 }
 
-absl::Status check_channels(const v1::Channels& channels) {
-  if (channels.patterns_size() > kMaxChannels)
+absl::Status check_channels(const v1::Channels& channels, bool is_restored) {
+  if (!is_restored && channels.patterns_size() > kMaxChannels)
     return absl::InvalidArgumentError(
         absl::StrCat(channels.patterns_size(), " channel patterns; the limit is ", kMaxChannels));
   for (const std::string& pattern : channels.patterns())

@@ -31,8 +31,9 @@ v1::Permissions common(const v1::Permissions& a, const v1::Permissions& b);
 
 // INVALID_ARGUMENT, and why.
 absl::Status check_user_name(std::string_view name);
-absl::Status check_rights(const v1::SetUserRequest::Rights& rights);
-absl::Status check_channels(const v1::Channels& channels);
+// `is_restored` lifts the limit of their number.
+absl::Status check_rights(const v1::SetUserRequest::Rights& rights, bool is_restored = false);
+absl::Status check_channels(const v1::Channels& channels, bool is_restored = false);
 
 // For people: `write carts, read profiles/eu:, 100 requests a second`.
 std::string in_words(const v1::Permissions& permissions);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "node/base/limits.h"
 #include "node/service/auth/permissions.h"
 #include "node/storage/keys.h"
 
@@ -127,6 +128,10 @@ absl::StatusOr<Records::Change> Records::set(const v1::SetUserRequest& request,
   if (is_new || request.has_rights() || request.has_admin() || request.has_requests_per_s() ||
       request.pubsub_case() != v1::SetUserRequest::PUBSUB_NOT_SET || !user.conflicting().empty())
     change.writes.push_back(write(kRightsOf + name, permissions.SerializeAsString()));
+  if (const std::size_t bytes = permissions.ByteSizeLong(); bytes > kMaxValueBytes)
+    return absl::InvalidArgumentError(absl::StrCat("permissions of ", bytes,
+                                                   " bytes; the limit is ", kMaxValueBytes,
+                                                   ". Give the user fewer or shorter prefixes"));
   user.clear_conflicting();
   if (absl::Status stays = check_admin_stays(user, has_tls); !stays.ok()) return stays;
   return change;

@@ -46,8 +46,8 @@ absl::Status check_request(const v1::SetUserRequest& request) {
   if (request.has_default_channels() && !request.default_channels())
     return absl::InvalidArgumentError("default_channels is true, or not set");
   absl::Status status = check_user_name(request.name());
-  status.Update(check_rights(request.rights()));
-  status.Update(check_channels(request.channels()));
+  status.Update(check_rights(request.rights(), request.restored()));
+  status.Update(check_channels(request.channels(), request.restored()));
   return status;
 }
 

@@ -167,7 +167,8 @@ absl::StatusOr<KeyWrite> Operations::stored_by(v1::PutRequest& request,
   if (!ttl_ms.ok()) return ttl_ms.status();
   return KeyWrite{.value = std::move(*request.mutable_value()),
                   .ttl_ms = *ttl_ms,
-                  .expires_ms = request.expires_ms()};
+                  .expires_ms = request.expires_ms(),
+                  .is_restored = request.restored()};
 }
 
 void Operations::del(const v1::DeleteRequest& request, Instant deadline, WriteDone done) const {

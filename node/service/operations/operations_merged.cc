@@ -4,6 +4,7 @@
 // seen, as ever. Either put gives its own TTL to all that it stores.
 #include <algorithm>
 
+#include "node/base/limits.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/thread_cpu.h"
 #include "node/service/convert.h"
@@ -97,6 +98,9 @@ PageDone Operations::merged(const storage::Bucket& bucket, PageDone done, const 
 void Operations::put_merged(const storage::Bucket& bucket, ClientWrite write,
                             std::optional<Session> session, WriteDone done,
                             const Bill& bill) const {
+  // A backup has siblings that the function cannot merge, and results that it would not accept.
+  if (write.is_restored && write.value->size() <= kMaxMergeValueBytes)
+    return this->write(std::move(write), std::move(session), std::move(done));
   if (write.token.has_value() || write.condition == Condition::kAbsent)
     return write_merged(bucket, std::nullopt, std::move(write), std::move(session), done, bill);
   ClientGet get{0, write.partition, write.key, write.level, write.deadline};

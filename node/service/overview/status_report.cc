@@ -149,6 +149,9 @@ v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) c
   describe_scripts(out.mutable_scripts());
   const CoreStatus core = sum_of(statuses);
   to_proto(core, &out);
+  // The status and the metrics also reach those who may not read these keys.
+  if (out.login_required() || out.users_unknown())
+    for (v1::StatusResponse::FullKey& full : *out.mutable_full_keys()) full.clear_key();
   to_proto(parts_.operations.merge_counters(), out.mutable_merges());
   to_proto(parts_.meter, out.mutable_requests());
   for (const std::uint64_t count : parts_.operations.batched())

@@ -61,6 +61,8 @@ Importer::Importer(std::istream& text, const ImportSettings& settings, const Opt
     : settings_(settings),
       run_(random_name()),
       reader_(text, settings.reading),
+      client_(client),
+      timeout_(options.timeout),
       targets_(options, settings.retry_for, client),
       default_bucket_(options.bucket),
       size_guard_(client, options.timeout),
@@ -130,6 +132,7 @@ bool Importer::take(NumberedRecord next) {
   }
   if (settings_.select && !settings_.select(*next.content)) return true;
   if (const auto* edge = std::get_if<BackupEdge>(&*next.content); edge != nullptr) {
+    has_backup_edge_ = true;
     open_backups_ += edge->is_end ? -1 : 1;
     return true;
   }
@@ -184,8 +187,13 @@ void Importer::take_record(Record record, std::uint64_t line) {
     return stop_at(line);
   }
   if (*policy == "redis" && !admit_to_database(record, line)) return;
-  auto writes =
-      plan(std::move(record), {.policy = *policy, .run = run_, .line = line, .now_ms = wall_ms()});
+  const PlanContext context{.policy = *policy,
+                            .run = run_,
+                            .line = line,
+                            .now_ms = wall_ms(),
+                            .is_from_backup = is_from_backup(record),
+                            .is_restored_sibling = is_restored_sibling(record, *policy)};
+  auto writes = plan(std::move(record), context);
   if (!writes.ok())
     return log_.refused(
         line, {.code = writes.status().code(), .message = std::string(writes.status().message())});
@@ -193,6 +201,27 @@ void Importer::take_record(Record record, std::uint64_t line) {
     std::optional<WriteBatch> full = batcher_.add(std::move(write));
     if (full.has_value()) send(*std::move(full));
   }
+}
+
+// With --skip the first line of a backup is not read, but each of its records names a bucket.
+bool Importer::is_from_backup(const Record& record) const {
+  return !settings_.buckets.empty() || has_backup_edge_ ||
+         (settings_.reading.skip > 0 && !record.bucket.empty());
+}
+
+// For a user who is no admin, the limits of ordinary puts hold.
+bool Importer::is_restored_sibling(const Record& record, const std::string& policy) {
+  if (!is_from_backup(record) || (policy != "siblings" && policy != "custom")) return false;
+  // An import merges a key's first value with the existing one. A restore finds none.
+  if (policy == "custom" && settings_.buckets.empty()) {
+    const std::pair key(record.bucket, record.key);
+    if (std::exchange(last_custom_key_, key) != key) return false;
+  }
+  if (!is_admin_.has_value()) {
+    const client::Result<client::Login> login = client_.who_am_i(timeout_);
+    is_admin_ = !login.ok() || login->name.empty() || login->permissions.admin;
+  }
+  return *is_admin_;
 }
 
 const std::string& Importer::bucket_named(const std::string& bucket) const {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/cli/commands/import/advice.h"
@@ -60,6 +61,8 @@ class Importer {
   bool make_buckets();
   bool raise_floor(const FenceFloor& floor, std::uint64_t line);
   void take_record(Record record, std::uint64_t line);
+  bool is_from_backup(const Record& record) const;
+  bool is_restored_sibling(const Record& record, const std::string& policy);
   bool admit_to_database(const Record& record, std::uint64_t line);
   const std::string& bucket_named(const std::string& bucket) const;
   void check_size_limits();
@@ -72,6 +75,8 @@ class Importer {
   const std::string run_;  // see PlanContext
   const Interrupt interrupt_;
   RecordReader reader_;
+  client::Client& client_;
+  const std::chrono::milliseconds timeout_;
   Targets targets_;
   const std::string default_bucket_;
   migrate::SizeGuard size_guard_;
@@ -81,6 +86,9 @@ class Importer {
   std::vector<client::Bucket> buckets_;  // of a backup, not made yet
   std::uint64_t first_bucket_line_ = 0;
   bool has_users_ = false;
+  bool has_backup_edge_ = false;
+  std::optional<bool> is_admin_;                         // It is asked when it first matters.
+  std::pair<std::string, std::string> last_custom_key_;  // with its bucket in front
   int open_backups_ = 0;  // that lack their last line; in a sorted one it comes first
   std::uint64_t last_line_read_ = 0;
   std::uint64_t last_line_sent_ = 0;

@@ -44,8 +44,10 @@ absl::StatusOr<LeafChange> change_of(const std::string& policy, std::string valu
 }
 
 // The lines of one place must be written in their order, where that makes a difference.
-std::string place_of(const Operation& operation, const std::string& policy) {
-  if (policy_named(policy).any_order) return "";
+std::string place_of(const Operation& operation, const PlanContext& context) {
+  // A key's first value in a backup is merged with what is there, which must not be its siblings.
+  const bool may_be_unmergeable = context.is_from_backup && context.policy == "custom";
+  if (policy_named(context.policy).any_order && !may_be_unmergeable) return "";
   constexpr char kZero = '\0';
   std::string place = operation.bucket + kZero + operation.key;
   if (operation.leaf == client::Leaf{}) return place;
@@ -94,6 +96,7 @@ absl::StatusOr<std::vector<PlannedWrite>> plan(Record record, const PlanContext&
     operation.change = *std::move(change);
   } else {
     operation.value = std::move(record.value);
+    operation.restored = context.is_restored_sibling;
   }
   // An old value in place of a newer one would give out numbers again, or take a lock from its holder.
   const bool is_strict = policy == "strict";
@@ -101,12 +104,12 @@ absl::StatusOr<std::vector<PlannedWrite>> plan(Record record, const PlanContext&
   // One write without an id keeps its whole batch from being repeated, so all writes to a map have one. What is put into a Redis key
   // may be put again.
   const PolicyEntry traits = policy_named(policy);
-  if (traits.keeps_each || traits.adds || traits.first_wins || is_strict ||
+  if (traits.keeps_each || traits.adds || traits.first_wins || is_strict || operation.restored ||
       !operation.leaf.policy.empty()) {
     operation.request_id = absl::StrCat(context.run, ":", context.line);
     operation.first_attempt = true;
   }
-  write.place = place_of(operation, policy);
+  write.place = place_of(operation, context);
   return split(std::move(write));
 }
 

@@ -19,6 +19,8 @@ struct PlanContext {
   std::string run{};        // of this import: begins its request ids, and no others
   std::uint64_t line = 0;   // of the record
   std::int64_t now_ms = 0;  // since 1970-01-01 UTC
+  bool is_from_backup = false;
+  bool is_restored_sibling = false;  // See WriteOptions::restored.
 };
 
 // More than one for what does not fit into one write. kInvalidArgument: such a record cannot be in such a bucket.

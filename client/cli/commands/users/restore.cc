@@ -51,7 +51,8 @@ client::UserChange as_saved(const client::User& user) {
           .admin = user.permissions.admin,
           .requests_per_s = user.permissions.requests_per_s,
           .password_hash = user.has_password ? std::optional(user.password_hash) : std::nullopt,
-          .channels = user.permissions.channels};
+          .channels = user.permissions.channels,
+          .restored = true};
 }
 
 }  // namespace

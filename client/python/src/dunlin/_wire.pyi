@@ -324,7 +324,7 @@ class Permissions(_message.Message):
     def __init__(self, rights: _Optional[_Iterable[_Union[Right, _Mapping]]] = ..., admin: bool = ..., requests_per_s: _Optional[int] = ..., removed: bool = ..., channels: _Optional[_Union[Channels, _Mapping]] = ...) -> None: ...
 
 class PutRequest(_message.Message):
-    __slots__ = ["bucket", "condition", "durability", "expires_ms", "first_attempt", "key", "level", "request_id", "session", "token", "ttl_ms", "value"]
+    __slots__ = ["bucket", "condition", "durability", "expires_ms", "first_attempt", "key", "level", "request_id", "restored", "session", "token", "ttl_ms", "value"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     CONDITION_FIELD_NUMBER: _ClassVar[int]
     DURABILITY_FIELD_NUMBER: _ClassVar[int]
@@ -333,6 +333,7 @@ class PutRequest(_message.Message):
     KEY_FIELD_NUMBER: _ClassVar[int]
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    RESTORED_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
@@ -345,11 +346,12 @@ class PutRequest(_message.Message):
     key: bytes
     level: Level
     request_id: bytes
+    restored: bool
     session: bytes
     token: bytes
     ttl_ms: int
     value: bytes
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., token: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., durability: _Optional[_Union[Durability, str]] = ..., condition: _Optional[_Union[Condition, str]] = ..., ttl_ms: _Optional[int] = ..., expires_ms: _Optional[int] = ..., session: _Optional[bytes] = ..., request_id: _Optional[bytes] = ..., first_attempt: bool = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., token: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., durability: _Optional[_Union[Durability, str]] = ..., condition: _Optional[_Union[Condition, str]] = ..., ttl_ms: _Optional[int] = ..., expires_ms: _Optional[int] = ..., session: _Optional[bytes] = ..., request_id: _Optional[bytes] = ..., first_attempt: bool = ..., restored: bool = ...) -> None: ...
 
 class Right(_message.Message):
     __slots__ = ["bucket", "prefix", "write"]
