@@ -1,4 +1,4 @@
-# The image of scripts/package, built from the source for the builder's processor: docker build -t dunlin:0.4.0 .
+# The image of scripts/package, built from the source for the builder's processor: docker build -t dunlin:0.5.0 .
 FROM debian:12 AS build
 WORKDIR /source
 COPY scripts/setup scripts/lib.sh scripts/

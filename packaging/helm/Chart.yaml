@@ -1,5 +1,5 @@
 apiVersion: v2
 name: dunlin
 description: An active-active key-value store that speaks the Redis protocol and gRPC
-version: 0.4.0
-appVersion: 0.4.0
+version: 0.5.0
+appVersion: 0.5.0

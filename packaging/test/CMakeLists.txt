@@ -8,7 +8,7 @@ if(DUNLIN_REPOSITORY)
   FetchContent_Declare(Dunlin GIT_REPOSITORY "${DUNLIN_REPOSITORY}" GIT_TAG "${DUNLIN_COMMIT}")
   FetchContent_MakeAvailable(Dunlin)
 else()
-  find_package(Dunlin 0.4 REQUIRED)
+  find_package(Dunlin 0.5 REQUIRED)
 endif()
 
 add_executable(notes notes.cc)

@@ -1,4 +1,4 @@
-"""The packages of release 71b360c with this tree's nodes, and this tree's packages with that release's nodes. See README.md."""
+"""The packages of a release with this tree's nodes, and this tree's packages with that release's nodes. See README.md."""
 
 import os
 import tempfile
@@ -10,7 +10,7 @@ from clients.drivers import INSTALLERS, LANGUAGES, SOURCE, Driver, run
 from clients.network import streamed_operations
 from harness.nodes import Nodes, eventually
 
-RELEASE = "71b360c"
+RELEASE = os.environ.get("KV_RELEASE", "3ebd383")
 PACKAGES = [language for language in LANGUAGES if language != "cpp"]  # releases/versions_test.cc covers C++
 
 
@@ -22,7 +22,7 @@ class ReleasedNodes(Nodes):
             super().__enter__()
         return self
 
-    # The release reports neither of these.
+    # A release votes on an older format, and 71b360c reports neither of these.
     def has_voted(self, node: str) -> bool:
         return True
 

@@ -22,7 +22,7 @@ from kubernetes import KUBECTL, MACHINES, TAG
 from release import CERTIFICATES, CHART, HELM3, HELM4, Release, SyncedRelease, cluster
 
 PROMETHEUS = tool("prometheus=2.34", "prometheus")
-RELEASED = "71b360c"  # 0.3.0
+RELEASES = {"0.3.0": "71b360c", "0.4.0": "3ebd383"}
 EVERYTHING = "found=true,region=eu,http.enabled=true,tls.secret=tls,redis.passwordSecret=redis,backup.claim=b,monitoring.enabled=true,monitoring.labels.team=a"
 
 
@@ -324,17 +324,37 @@ class WithHelm(Scenarios):
         release.expect_serving(3)
         release.end()
 
-    def test_the_released_chart_is_upgraded_and_rolled_back(self) -> None:
-        found = subprocess.run([SOURCE / "scripts/released", "--find", RELEASED], capture_output=True, text=True)
+    def released_chart(self, version: str) -> Path:
+        """Unpacks the chart of that release, and makes its image available."""
+        commit = RELEASES[version]
+        found = subprocess.run([SOURCE / "scripts/released", "--find", commit], capture_output=True, text=True)
         if found.returncode != 0:
-            self.skipTest(f"run scripts/released {RELEASED} first")
-        cluster().images["dunlin:0.3.0"] = Path(found.stdout.strip())
-        run("git", "-C", SOURCE, "archive", "-o", Path("released.tar").resolve(), RELEASED, "packaging/helm", "docs/alerts.yml")
-        run("tar", "-xf", "released.tar")
+            self.skipTest(f"run scripts/released {commit} first")
+        cluster().images[f"dunlin:{version}"] = Path(found.stdout.strip())
+        archive = Path("released.tar").resolve()
+        run("git", "-C", SOURCE, "archive", f"--prefix={version}/", "-o", archive, commit, "packaging/helm", "docs/alerts.yml")
+        run("tar", "-xf", archive)
+        return Path(version, "packaging/helm")
+
+    def test_the_last_released_chart_is_upgraded_and_rolled_back(self) -> None:
+        chart = self.released_chart("0.4.0")
+        release = self.prepare(HELM4, "last")
+        release.chart = chart
+        release.helm("install --wait --set found=true,redis.passwordSecret=redis")
+        release.write(0, "QUORUM")
+        release.chart = CHART
+        for line, image in (("upgrade --wait", TAG), ("rollback 1 --wait", "dunlin:0.4.0")):
+            release.helm(line)
+            until(f"the pods to run {image}", lambda: {pod.recipe["image"] for pod in release.nodes().values()} == {image})
+            release.expect_serving(3)
+        release.end()
+
+    def test_the_chart_without_a_controller_is_upgraded_and_rolled_back(self) -> None:
+        chart = self.released_chart("0.3.0")
         # Helm 3 patches objects, and Helm 4 applies them at the server.
         for helm, namespace, tag in ((HELM4, "released4", ""), (HELM3, "released3", "0.3.0")):
             release = self.prepare(helm, namespace)
-            release.chart = Path("packaging/helm")
+            release.chart = chart
             release.helm(f"install --set found=true,redis.passwordSecret=redis,image.tag={tag}")
             release.write(0, "QUORUM")
             release.expect_serving(3)

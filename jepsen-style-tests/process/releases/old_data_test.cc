@@ -2,12 +2,15 @@
 //
 // old_data/VERSION.tar.gz holds two of node n1 of a cluster of one, both with tables, logs and an archive: "killed", and
 // "stopped", of the same node after one more start, one more write and an orderly stop. From 0.3.0 on it also holds "unfinished",
-// of a node that was killed right after it had deleted large keys and flushed a database. old_data/make writes the archives.
+// of a node that was killed right after it had deleted large keys and flushed a database. From 0.4.0 on it holds "backup", which
+// the release made of "stopped", and "merged-backup", in which a key has 120 siblings. old_data/make writes the archives.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <ctime>
+#include <set>
+#include <sstream>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
@@ -33,19 +36,31 @@ const auto kOf010 = directories_of("0.1.0", 1'797'560'100);
 const auto kOf020 = directories_of("0.2.0", 1'798'283'395);  // commit 5a5086d
 constexpr std::time_t kTimeOf030 = 1'798'561'267;            // commit 71b360c
 const auto kOf030 = directories_of("0.3.0", kTimeOf030);
+constexpr std::time_t kTimeOf040 = 1'798'671'112;  // commit 3ebd383
+const auto kOf040 = directories_of("0.4.0", kTimeOf040);
+
+// Unpacks one folder of a release's archive into `into`, and returns its path.
+std::string unpack(const std::string& version, const std::string& folder, const std::string& into) {
+  const std::string archive = from_environment("KV_SOURCE_DIR") +
+                              "/jepsen-style-tests/process/releases/old_data/" + version +
+                              ".tar.gz";
+  const Result unpacked = run({.argv = {"tar", "-xzf", archive, "-C", into, folder}});
+  EXPECT_EQ(unpacked.code, 0) << unpacked;
+  return into + "/" + folder;
+}
 
 class OldData : public testing::TestWithParam<Directory> {
  protected:
   OldData() {
     cluster_.wipe("n1");
     const std::string folder = cluster_.folder("n1");
-    const std::string archive = from_environment("KV_SOURCE_DIR") +
-                                "/jepsen-style-tests/process/releases/old_data/" +
-                                GetParam().version + ".tar.gz";
-    const Result unpacked =
-        run({.argv = {"tar", "-xzf", archive, "-C", folder, GetParam().folder}});
-    EXPECT_EQ(unpacked.code, 0) << unpacked;
-    std::filesystem::rename(folder + "/" + GetParam().folder, folder + "/data");
+    std::filesystem::rename(unpack(GetParam().version, GetParam().folder, folder),
+                            folder + "/data");
+  }
+
+  static int released_format() {
+    if (GetParam().version == "0.4.0") return 3;
+    return GetParam().version == "0.3.0" ? 2 : 1;
   }
 
   void set_clock_days_later(int days) {
@@ -60,7 +75,7 @@ class OldData : public testing::TestWithParam<Directory> {
 
   void upgrade_format() {
     cluster_.await_votes("n1");
-    EXPECT_EQ(cluster_.kv().json({"cluster", "upgrade"})["voted_format"], 4);
+    EXPECT_EQ(cluster_.kv().json({"cluster", "upgrade"})["voted_format"], latest_format_);
   }
 
   std::string in(const std::string& bucket, const std::string& key) {
@@ -79,12 +94,55 @@ class OldData : public testing::TestWithParam<Directory> {
   }
 
   DirectCluster cluster_{{.nodes = 1, .with_redis = true, .own_clocks = true}};
+  // Of the new cluster, before its directory is replaced.
+  const int latest_format_ = cluster_.status_of("n1").at("disk_format").get<int>();
 };
 
 // With Redis databases, strict keys and users.
 class OldDataSince020 : public OldData {};
 // In disk format 2.
 class OldDataSince030 : public OldData {};
+// In disk format 3.
+class OldDataSince040 : public OldData {
+ protected:
+  void expect_forms_of_format_3() {
+    EXPECT_EQ(redis(4, "CLIENT LAYOUT\nMGET {user}a {user}b"), "slots 1 2 ");
+    EXPECT_EQ(redis(5, "HGET timed field\nEXPIRETIME timed\nGET persisted\nTTL persisted"),
+              "1 4000000000 text -1 ");
+    EXPECT_EQ(redis(5, "GET fraction\nZSCORE best ada\nLRANGE list 0 -1"), "1.75 5 a b c ");
+    EXPECT_EQ(redis(5, "ZCARD ranked\nZRANK ranked m4000"), "5000 3999 ");
+  }
+
+  // The oldest ids of the strict key are no longer in the key itself, but in its archive.
+  void expect_retries_count_once() {
+    const Kv kv = cluster_.kv();
+    EXPECT_EQ(kv({"--bucket", "counter", "incr", "retried", "5", "--request-id", "once"}).code, 0);
+    EXPECT_EQ(in("counter", "retried"), "5");
+    EXPECT_EQ(kv({"--bucket", "strict", "incr", "retried", "--request-id", "id-1"}).out, "1\n");
+    EXPECT_EQ(in("strict", "retried"), "40");
+  }
+};
+class OldBackup : public OldDataSince040 {
+ protected:
+  // The lines of an export, without the floor of fencing tokens, which a restore raises.
+  std::multiset<std::string> exported() const {
+    std::istringstream text(cluster_.kv()({"export", "--all"}).out);
+    std::multiset<std::string> lines;
+    for (std::string line; std::getline(text, line);)
+      if (line.find("fence_floor") == std::string::npos) lines.insert(line);
+    return lines;
+  }
+
+  void restore_into_new_cluster(const std::string& backup) {
+    cluster_.wipe("n1");
+    cluster_.start("n1");
+    cluster_.await_votes("n1");
+    const TempDir folder;
+    const Result restored =
+        cluster_.kv()({"restore", unpack(GetParam().version, backup, folder.path())});
+    EXPECT_EQ(restored.code, 0) << restored;
+  }
+};
 
 // Database 0 has three lazily deleted keys, and database 1 a flush. Each hides 1,000 subkeys.
 class UnfinishedOldData : public OldData {
@@ -122,6 +180,14 @@ INSTANTIATE_TEST_SUITE_P(Of030, OldDataSince020, kOf030, name_of);
 INSTANTIATE_TEST_SUITE_P(Of030, OldDataSince030, kOf030, name_of);
 INSTANTIATE_TEST_SUITE_P(Of030, UnfinishedOldData,
                          testing::Values(Directory{"0.3.0", "unfinished", kTimeOf030}), name_of);
+INSTANTIATE_TEST_SUITE_P(Of040, OldData, kOf040, name_of);
+INSTANTIATE_TEST_SUITE_P(Of040, OldDataSince020, kOf040, name_of);
+INSTANTIATE_TEST_SUITE_P(Of040, OldDataSince030, kOf040, name_of);
+INSTANTIATE_TEST_SUITE_P(Of040, OldDataSince040, kOf040, name_of);
+INSTANTIATE_TEST_SUITE_P(Of040, UnfinishedOldData,
+                         testing::Values(Directory{"0.4.0", "unfinished", kTimeOf040}), name_of);
+INSTANTIATE_TEST_SUITE_P(Of040, OldBackup,
+                         testing::Values(Directory{"0.4.0", "stopped", kTimeOf040}), name_of);
 
 TEST_P(OldData, IsAllThere) {
   start_days_later(0);
@@ -199,18 +265,18 @@ TEST_P(OldDataSince020, HasRedisKeysOfEveryType) {
 TEST_P(OldData, KeepsItsFormatUntilTheOperatorUpgradesIt) {
   cluster_.start("n1");
   cluster_.await_votes("n1");
-  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], GetParam().version == "0.3.0" ? 2 : 1);
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], released_format());
   const Records before = cluster_.held_by("n1");
   upgrade_format();
   cluster_.stop("n1");
   cluster_.start("n1");
-  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 4);
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], latest_format_);
   EXPECT_EQ(difference(before, cluster_.held_by("n1")), "");
   EXPECT_EQ(cluster_.kv()({"--bucket", "counter", "incr", "visits", "4"}).code, 0);
   EXPECT_EQ(in("counter", "visits"), "10");
 }
 
-TEST_P(OldDataSince020, RedisKeysCanBeChangedAfterTheUpgradeToFormat3) {
+TEST_P(OldDataSince020, RedisKeysCanBeChangedAfterTheFormatUpgrade) {
   cluster_.start("n1");
   upgrade_format();
   for (const int database : {0, 1})  // the second is sharded
@@ -256,7 +322,7 @@ TEST_P(OldDataSince020, HasUsersWithTheirPasswordsAndPermissions) {
 
 TEST_P(OldDataSince030, HasTheFormsOfDiskFormat2) {
   start_days_later(0);
-  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 2);
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], released_format());
   EXPECT_EQ(redis(3, "DBSIZE\nEXISTS flushed"), "3 0 ");
   EXPECT_EQ(redis(3, "GET timed\nEXPIRETIME timed"), "text 4000000000 ");
   EXPECT_EQ(redis(3, "HEXPIRETIME fields FIELDS 4 lasting timed expired flushed"),
@@ -264,17 +330,46 @@ TEST_P(OldDataSince030, HasTheFormsOfDiskFormat2) {
   EXPECT_EQ(redis(3, "SETBIT large 2000000 1\nBITCOUNT large\nSTRLEN large"), "0 3 500001 ");
 }
 
+TEST_P(OldDataSince040, HasTheFormsOfDiskFormat3BeforeAndAfterTheFormatUpgrade) {
+  start_days_later(0);
+  cluster_.await_votes("n1");
+  expect_forms_of_format_3();
+  expect_retries_count_once();
+  upgrade_format();
+  expect_forms_of_format_3();
+  expect_retries_count_once();
+  EXPECT_EQ(redis(5, "INCRBYFLOAT fraction 0.5\nZADD ranked 0 first\nZRANK ranked m4000"),
+            "2.25 1 4000 ");
+}
+
+TEST_P(OldBackup, RestoresWhatTheDataDirectoryHolds) {
+  start_days_later(0);
+  cluster_.await_votes("n1");
+  const std::multiset<std::string> expected = exported();
+  ASSERT_GT(expected.size(), 5000U);
+  restore_into_new_cluster("backup");
+  std::vector<std::string> different;
+  std::ranges::set_symmetric_difference(exported(), expected, std::back_inserter(different));
+  EXPECT_THAT(different, testing::IsEmpty());
+  expect_forms_of_format_3();
+}
+
+TEST_P(OldBackup, RestoresMoreSiblingsThanPutsCanMake) {
+  restore_into_new_cluster("merged-backup");
+  EXPECT_EQ(cluster_.kv().json({"--bucket", "carts", "get", "ada"}).at("values").size(), 120U);
+}
+
 // An unpacked directory is a copy, so the node writes as a new actor. It leaves the deletes of the old
 // actor alone until they have stalled for a while, by its wall clock.
 TEST_P(UnfinishedOldData, StaysHiddenAndIsDeletedInTheEnd) {
   start_days_later(0);
   EXPECT_GT(stored_subkeys(), 4000);
-  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 2);
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], released_format());
   expect_deleted_data_hidden();
   expect_hidden_data_to_be_deleted();
 }
 
-TEST_P(UnfinishedOldData, IsAlsoDeletedAfterTheUpgradeToFormat3) {
+TEST_P(UnfinishedOldData, IsAlsoDeletedAfterTheFormatUpgrade) {
   start_days_later(0);
   upgrade_format();
   EXPECT_GT(stored_subkeys(), 4000);

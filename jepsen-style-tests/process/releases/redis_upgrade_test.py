@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Redis keys of version 0.3.0 keep their values and TTLs in disk format 3, in place and through backups.
+"""Redis keys of version 0.3.0 or 0.4.0 keep their values and TTLs in the latest disk format, in place and through backups.
 
-Usage: KV_BIN_DIR=build/bin KV_RELEASE_DIR=$(scripts/released --find 71b360c) redis_upgrade_test.py
+Usage: KV_BIN_DIR=build/bin KV_RELEASE_DIR=$(scripts/released --find 3ebd383) redis_upgrade_test.py
 """
 
 import json
@@ -17,6 +17,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import LATEST_FORMAT, Nodes, eventually
 
 RELEASE = Path(os.environ["KV_RELEASE_DIR"])
+RELEASED_FORMAT = {"0.3.0": 2, "0.4.0": 3}[subprocess.check_output([RELEASE / "kvnode", "--version"], text=True).split()[1]]
 # For each key: how the release creates it, a later write that leaves its TTL alone, and how it is read.
 KEYS = {
     "set-ex": ("SET K a EX 3600", "APPEND K b", "GET K"),
@@ -49,7 +50,7 @@ class ReleasedNodes(Nodes):
         super().__init__(count, f"replicas = {min(count, 3)}")
         for node in self.ids:
             self.launchers[node] = ["sh", "-c", 'shift; exec "$0" "$@"', str(RELEASE / "kvnode")]
-        self.format = 2
+        self.format = RELEASED_FORMAT
 
     def has_voted(self, node: str) -> bool:
         return bool(json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] == self.format)

@@ -23,6 +23,7 @@ constexpr const char* kFirst = "1ef0bbe";
 constexpr const char* kWithRedis = "a3f1ca0";
 constexpr const char* kWithSecurity = "5a5086d";  // TLS, users and strict keys
 constexpr const char* kWithFormat2 = "71b360c";
+constexpr const char* kWithFormat3 = "3ebd383";
 
 // It is not built here, because that takes minutes.
 std::string released_node(const std::string& commit) {
@@ -86,7 +87,10 @@ class Certificate {
 
 class Versions : public testing::TestWithParam<const char*> {
  protected:
-  static int released_format() { return GetParam() == std::string(kWithFormat2) ? 2 : 1; }
+  static int released_format() {
+    if (GetParam() == std::string(kWithFormat3)) return 3;
+    return GetParam() == std::string(kWithFormat2) ? 2 : 1;
+  }
   static bool knows_redis() { return GetParam() != std::string(kFirst); }
   static bool knows_strict_keys() { return knows_redis() && GetParam() != std::string(kWithRedis); }
 
@@ -209,7 +213,7 @@ class Versions : public testing::TestWithParam<const char*> {
     cluster.replace_program(id, kvnode_binary());
     EXPECT_EQ(started.code, 1) << started;
     EXPECT_THAT(started.err + cluster.log(id),
-                HasSubstr(released_format() == 2 ? "has disk format 4"
+                HasSubstr(released_format() >= 2 ? "has disk format 4"
                                                  : "not a data directory of this release"));
     EXPECT_TRUE(files_in(cluster.folder(id) + "/data") == before) << "it has been changed";
   }
@@ -683,13 +687,15 @@ std::string name_of(const testing::TestParamInfo<const char*>& release) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Releases, Versions,
-                         testing::Values(kFirst, kWithRedis, kWithSecurity, kWithFormat2), name_of);
+                         testing::Values(kFirst, kWithRedis, kWithSecurity, kWithFormat2,
+                                         kWithFormat3),
+                         name_of);
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsBeforeFormat2,
                          testing::Values(kFirst, kWithRedis, kWithSecurity), name_of);
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsBeforeSecurity, testing::Values(kFirst, kWithRedis),
                          name_of);
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithSecurity,
-                         testing::Values(kWithSecurity, kWithFormat2), name_of);
+                         testing::Values(kWithSecurity, kWithFormat2, kWithFormat3), name_of);
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithSecurityBeforeFormat2,
                          testing::Values(kWithSecurity), name_of);
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithFormat2, testing::Values(kWithFormat2), name_of);
