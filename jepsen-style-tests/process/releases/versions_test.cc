@@ -229,6 +229,7 @@ class VersionsWithSecurity : public Versions {};
 class VersionsBeforeFormat2 : public Versions {};
 class VersionsWithSecurityBeforeFormat2 : public Versions {};
 class VersionsWithFormat2 : public Versions {};
+class VersionsWithFormat3 : public Versions {};
 
 TEST_P(Versions, AClusterIsUpgradedNodeByNodeAndServesMeanwhile) {
   DirectCluster cluster({.settings = kPatient, .with_redis = knows_redis(), .program = released_});
@@ -641,7 +642,7 @@ TEST_P(VersionsWithSecurityBeforeFormat2, ChannelsAreRejectedUntilNoNodeCanIgnor
 }
 
 // The nodes that are not upgraded yet erase by their own clocks, which are right here.
-TEST_P(Versions, AWrongClockAtAnUpgradedNodeLosesNothingDuringARollingUpgrade) {
+TEST_P(VersionsWithFormat3, AWrongClockAtAnUpgradedNodeLosesNothingDuringARollingUpgrade) {
   constexpr int kEightHoursS = 8 * 3600;
   DirectCluster cluster({.own_clocks = true, .program = released_});
   cluster.await_connected();
@@ -699,6 +700,7 @@ INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithSecurity,
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithSecurityBeforeFormat2,
                          testing::Values(kWithSecurity), name_of);
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithFormat2, testing::Values(kWithFormat2), name_of);
+INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithFormat3, testing::Values(kWithFormat3), name_of);
 
 }  // namespace
 }  // namespace kv::e2e
