@@ -158,8 +158,10 @@ struct Fault {
   std::string text{};
 };
 
-// The name of the fault that lasts from the start of a rolling upgrade until the replicas are equal after it.
-inline constexpr const char* kUpgradeFault = "upgrade";
+// The names of the fault that lasts from the start of a rolling upgrade until the replicas are equal
+// after it. The first is for a cluster whose old disk format did not replicate Redis commands whole.
+inline constexpr const char* kUpgradeToWholeCommands = "upgrade";
+inline constexpr const char* kLaterUpgrade = "later-upgrade";
 
 // This machine stood still, or was so busy that nothing can be said about who should have answered.
 struct Stall {

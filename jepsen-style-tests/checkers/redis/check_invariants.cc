@@ -38,14 +38,17 @@ bool rolls_back(const history::History& history) {
          std::none_of(history.operations.begin(), history.operations.end(), writes_at_one);
 }
 
-// Until an upgrade is complete, replicas catch up key by key. Readers at ONE may see that, and so may a region's primary, which does not
-// wait for other regions at ONE or LOCAL.
+// Before disk format 3, replicas catch up key by key. A client that reads at ONE has chosen not to
+// wait for other replicas, and one at ONE or LOCAL not to wait for other regions, so it may see a
+// part of a command that is still arriving. The releases that are being replaced answer in this
+// way, and docs/promises.md promises whole commands only from the vote on format 3. A client that
+// needs them earlier uses QUORUM, which is always judged.
 bool may_see_partial_upgrade(const history::History& history, const Operation& op) {
   const bool is_exposed = history.setup.regions.empty()
                               ? !is_write(op) && op.level == Level::kOne
                               : op.level == Level::kOne || op.level == Level::kLocal;
   return is_exposed && std::ranges::any_of(history.faults, [&op](const history::Fault& fault) {
-           return fault.name == history::kUpgradeFault && op.start_us <= fault.end_us;
+           return fault.name == history::kUpgradeToWholeCommands && op.start_us <= fault.end_us;
          });
 }
 

@@ -112,7 +112,8 @@ class BankChecker {
       transfers_.at(*id).saw = view->sorted_journal;
       if (!view->has(*id)) verdict_.add(Demand::kWhole, "a transfer misses its own write", {&op});
     }
-    if (promises_.may_see_parts && promises_.may_see_parts(op)) return;
+    if (promises_.may_see_parts && promises_.may_see_parts(op))
+      return partial_views_.push_back(*std::move(view));
     (view->shows_journal ? views_ : views_of_accounts_).push_back(*std::move(view));
   }
 
@@ -124,6 +125,7 @@ class BankChecker {
       check_causes(view);
       if (view.op->final && promises_.keeps_writes) check_nothing_is_lost(view);
     }
+    for (const BankView& view : partial_views_) check_journal(view);
     for (const BankView& view : views_of_accounts_) check_totals(view);
     if (promises_.is_serial) check_one_journal();
   }
@@ -251,6 +253,7 @@ class BankChecker {
   std::set<std::string> overwritten_accounts_;
   std::vector<BankView> views_;  // those that show the journal
   std::vector<BankView> views_of_accounts_;
+  std::vector<BankView> partial_views_;  // See BankPromises::may_see_parts.
 };
 
 }  // namespace

@@ -20,7 +20,8 @@ struct BankPromises {
   // twice, accounts that scripts read and set must be exact, and of any two journals that were seen above ONE or in a final audit, one
   // must begin with the other.
   bool is_serial = false;
-  // Whether the state that an operation saw is exempt from the checks. Its own transfer still counts.
+  // Whether an operation may see parts of other transfers, or transfers without their causes. Its
+  // journal must still hold only transfers that were sent and not rejected, each of them once.
   std::function<bool(const history::Operation&)> may_see_parts{};
 };
 

@@ -176,7 +176,7 @@ TEST_F(Bank, RejectsAnAnswerThatIsNoStateOfABank) {
 }
 
 TEST_F(Bank, AnUpgradeExcusesReadersAtOneUntilItEnds) {
-  history_.faults.push_back({.end_us = 200, .name = history::kUpgradeFault});
+  history_.faults.push_back({.end_us = 200, .name = history::kUpgradeToWholeCommands});
   transfer(1, kPay);
   Operation& reader = audit("[-5 nil] [] [] [1]");
   EXPECT_TRUE(is_good(judge()));
@@ -185,7 +185,7 @@ TEST_F(Bank, AnUpgradeExcusesReadersAtOneUntilItEnds) {
 }
 
 TEST_F(Bank, AnUpgradeExcusesWhatAWriterSeesOnlyWithRegions) {
-  history_.faults.push_back({.end_us = 200, .name = history::kUpgradeFault});
+  history_.faults.push_back({.end_us = 200, .name = history::kUpgradeToWholeCommands});
   transfer(1, kPay);
   Operation& writer = transfer(2, kPay, "[-10 5] [] [] [1 2]");
   writer.level = Level::kOne;
@@ -193,6 +193,28 @@ TEST_F(Bank, AnUpgradeExcusesWhatAWriterSeesOnlyWithRegions) {
   add_regions();
   EXPECT_TRUE(is_good(judge()));
   writer.start_us = 300;
+  EXPECT_TRUE(is_only(judge(), Demand::kWhole));
+}
+
+TEST_F(Bank, AnUpgradeExcusesNeitherQuorumNorAWrongJournal) {
+  history_.faults.push_back({.end_us = 200, .name = history::kUpgradeToWholeCommands});
+  add_regions();
+  Operation& first = transfer(1, kPay);
+  Operation& reader = audit("[-5 nil] [] [] [1]");
+  reader.level = Level::kQuorum;
+  EXPECT_TRUE(is_only(judge(), Demand::kWhole));
+  reader.level = Level::kLocal;
+  EXPECT_TRUE(is_good(judge()));
+  first.outcome = Outcome::kNotApplied;
+  EXPECT_TRUE(is_only(judge(), Demand::kNotApplied));
+  reader.values = {"[[-5 nil] [] [] [7]]"};
+  EXPECT_TRUE(is_only(judge(), Demand::kNoPhantom));
+}
+
+TEST_F(Bank, AnUpgradeFromWholeCommandsExcusesNothing) {
+  history_.faults.push_back({.end_us = 200, .name = history::kLaterUpgrade});
+  transfer(1, kPay);
+  audit("[-5 nil] [] [] [1]");
   EXPECT_TRUE(is_only(judge(), Demand::kWhole));
 }
 

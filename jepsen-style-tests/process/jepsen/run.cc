@@ -222,11 +222,14 @@ void Run::upgrade(Clients& clients) {
                                [this] { injector_.look_after(); }};
   const std::int64_t began_us = recorder_.now_us();
   clients.resume();
-  rolling.upgrade_to(options_.binary);
+  const std::uint32_t old_format = rolling.upgrade_to(options_.binary);
   clients.pause();
   rest();
-  recorder_.add(history::Fault{began_us, recorder_.now_us(), history::kUpgradeFault,
-                               "from " + options_.upgrade_from});
+  constexpr std::uint32_t kFormatWithWholeCommands = 3;
+  const char* const name = old_format < kFormatWithWholeCommands ? history::kUpgradeToWholeCommands
+                                                                 : history::kLaterUpgrade;
+  recorder_.add(
+      history::Fault{began_us, recorder_.now_us(), name, "from " + options_.upgrade_from});
 }
 
 void Run::go() {

@@ -10,7 +10,7 @@
 
 namespace kv::jepsen {
 
-void RollingUpgrade::upgrade_to(const std::string& binary) const {
+std::uint32_t RollingUpgrade::upgrade_to(const std::string& binary) const {
   let_clients_work();
   nodes.set_binary(binary);
   for (const std::string& node : nodes.names()) {
@@ -21,8 +21,9 @@ void RollingUpgrade::upgrade_to(const std::string& binary) const {
     recorder.add(history::Condition{.at_us = recorder.now_us()});
     let_clients_work();
   }
-  vote();
+  const std::uint32_t old_format = vote();
   let_clients_work();
+  return old_format;
 }
 
 // Waits for longer than the checkers excuse failures after a restart.
@@ -34,7 +35,7 @@ void RollingUpgrade::let_clients_work() const {
   }
 }
 
-void RollingUpgrade::vote() const {
+std::uint32_t RollingUpgrade::vote() const {
   const auto before = admin.cluster();
   if (!before.ok())
     throw std::runtime_error("cannot read the disk format: " + before.failure().message);
@@ -44,6 +45,7 @@ void RollingUpgrade::vote() const {
   if (after->voted_format <= before->voted_format)
     throw std::runtime_error(absl::StrCat("the disk format stays ", before->voted_format,
                                           ": --upgrade-from needs a release with an older one"));
+  return before->voted_format;
 }
 
 }  // namespace kv::jepsen

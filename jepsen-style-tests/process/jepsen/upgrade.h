@@ -4,6 +4,7 @@
 // The history excuses a node from its stop until all hear it again. Not thread-safe; see Nodes. Errors are thrown.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -21,11 +22,12 @@ struct RollingUpgrade {
   std::function<void()> look_after;   // is called while nothing is being changed
 
   // Clients get several seconds with each state of the cluster. Throws if the vote does not raise the disk format.
-  void upgrade_to(const std::string& binary) const;
+  // Returns the format that the cluster had before.
+  std::uint32_t upgrade_to(const std::string& binary) const;
 
  private:
   void let_clients_work() const;
-  void vote() const;
+  std::uint32_t vote() const;
 };
 
 }  // namespace kv::jepsen
