@@ -407,11 +407,21 @@ void Oracle::check_time(const OfKey& key, const Version& version) {
       std::min(greatest_marker_[key.partition].wall_ms(), greatest_wall_ms());
   std::int64_t limit_ms = std::max({wall_ms + max_skew_ms_, key.greatest.first.wall_ms(), floor_ms,
                                     greatest_carried_.wall_ms()});
-  // A part of a Redis key is also written after the SET or the TTL that began the key's life.
-  if (is_redis_key(*key.name))
-    for (const char field : {layout::kStringField, layout::kTtlField})
-      if (const auto seen = keys_.find(layout::beside(*key.name, field)); seen != keys_.end())
-        limit_ms = std::max(limit_ms, seen->second.greatest.first.wall_ms());
+  // To a client, a Redis key is one value. One server orders an INCR or HSET after the SET or EXPIRE
+  // that it has seen, and a write with an earlier timestamp could fall outside that TTL and vanish.
+  // So those count as seen versions, but only if the writer's own replica has them.
+  if (version.hlc.wall_ms() > limit_ms && is_redis_key(*key.name))
+    for (const char field : {layout::kStringField, layout::kTtlField}) {
+      const OfKey* const leaf = find(layout::beside(*key.name, field));
+      if (leaf == nullptr) continue;
+      const auto add_if_seen = [&](const std::pair<Hlc, Dot>& write) {
+        if (!is_known || write.second.actor == version.dot.actor ||
+            mirror(issuer->second, key.partition).clock.contains(write.second))
+          limit_ms = std::max(limit_ms, write.first.wall_ms());
+      };
+      std::ranges::for_each(leaf->by_time, add_if_seen);
+      add_if_seen(leaf->greatest);  // It may not be committed yet.
+    }
   if (version.hlc.wall_ms() > limit_ms)
     violate(Check::kTimeBounded,
             absl::StrCat(name_of_node(issuer), " wrote ", to_string(version.dot), " at ",
