@@ -158,9 +158,10 @@ TEST_F(RedisCluster, AtQuorumEveryNodeKnowsWhatWasAnsweredAtQuorum) {
     const std::string value = absl::StrCat("v", i);
     const auto node = static_cast<std::size_t>(i) % 3;
     if (say(cluster_.command_now(node, {"SET", "k", value}, Level::kQuorum)) != "OK") continue;
-    const RedisReply read = cluster_.command_now((node + 1) % 3, {"GET", "k"}, Level::kQuorum);
-    if (read.is_error()) continue;  // A message to or from the primary was lost.
-    EXPECT_EQ(read.text, value);
+    const std::string read =
+        say(cluster_.command_now((node + 1) % 3, {"GET", "k"}, Level::kQuorum));
+    if (read.starts_with("NOREPLICAS") || read.starts_with("TRYAGAIN")) continue;
+    EXPECT_EQ(read, "\"" + value + "\"");
     ++answered;
   }
   EXPECT_GE(answered, 10);

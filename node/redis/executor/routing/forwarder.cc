@@ -157,15 +157,12 @@ void CommandForwarder::fail(Step& step, CommandTask task, Outcome outcome) {
                            route.why.empty()
                                ? unavailable(placement_.why_not_here(step, task.partition))
                                : failed(RedisFailure::kRefused, route.why));
-  // The node that the client asked may send it again.
-  if (route.is_idempotent && route.from.has_value())
-    return replies_.answer(step, task, unavailable(route.why));
+  // A read changes nothing even if it was executed, so its sender may simply repeat it.
+  if (route.is_idempotent) return replies_.answer(step, task, unavailable(route.why));
   replies_.answer(
       step, task,
       failed(RedisFailure::kLost,
-             absl::StrCat(
-                 "TIMEOUT ", route.why,
-                 route.is_idempotent ? "; try again" : "; the command may have been executed")));
+             absl::StrCat("TIMEOUT ", route.why, "; the command may have been executed")));
 }
 
 }  // namespace kv
