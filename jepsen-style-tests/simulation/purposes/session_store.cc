@@ -113,6 +113,12 @@ class SessionJudge {
       return login == nullptr || !order_.is_later(*login->command, *item.command);
     });
   }
+  // One server would have put an item into the session of a login that came before it. If that login
+  // set no TTL, the item stays, although its writer had not heard of the login and was told a TTL.
+  bool may_join_endless_login(const Visit& item, const Visit& login) const {
+    return login.does == Visit::Does::kAdd && found_.at(&login).empty() && !item.must_see(login) &&
+           !order_.is_later(*login.command, *item.command);
+  }
   bool must_cover(const Visit& renewal, const Visit& item) {
     if (had(renewal, item)) return true;
     // A logout ends the session, and so does the next login. Only the item's own TTL is certain then.
@@ -165,7 +171,8 @@ class SessionJudge {
     for (const Visit& promise : all_)
       if (may_see(read_, promise) &&
           order_.may_last(*promise.command, ttl_ms(promise), *read_.command) &&
-          (&promise == &item || (may_have_renewed(promise) && may_cover(promise, item))) &&
+          (&promise == &item || (may_have_renewed(promise) && may_cover(promise, item)) ||
+           may_join_endless_login(item, promise)) &&
           !is_replaced(promise, item))
         return "";
     return absl::StrCat("item ", item.number, " has expired, and nobody has renewed its session");

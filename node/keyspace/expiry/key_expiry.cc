@@ -117,7 +117,7 @@ absl::Status KeyExpiry::delete_if_expired(Transaction& tx, HlcClock& hlc, const 
       });
   if (!life.hides_versions() && !has_idle_records) return absl::OkStatus();  // The key was renewed.
 
-  Deletion deletion{pass.until, life.horizon, ttls->dots()};
+  Deletion deletion{pass.until, life.horizon, ttls->dots(), life.recreated};
   if (!earlier.empty() && (!earlier.mapped().next.empty() || !is_confirmed(pass, deletion))) {
     deletion = std::move(earlier.mapped());
     deletion.horizon = std::min(deletion.horizon, life.horizon);
@@ -145,7 +145,7 @@ absl::Status KeyExpiry::delete_if_expired(Transaction& tx, HlcClock& hlc, const 
                                                 *strings, life.horizon, budget);
     if (!status.ok()) return status;
   }
-  if (life.has_ended() && !deletion.has_survivors && events_ != nullptr) ++events_->expired_keys;
+  if (life.has_ended() && !deletion.has_survivors() && events_ != nullptr) ++events_->expired_keys;
   if (!has_idle_records) return absl::OkStatus();
   spend_budget(budget, kLeafCost);
   return delete_records(tx, hlc, pass, leaf, deletion);
@@ -169,8 +169,9 @@ absl::StatusOr<bool> KeyExpiry::delete_contents(Transaction& tx, HlcClock& hlc,
   Hidden hidden = deleted->joined();
   hidden.horizon = deletion.horizon;
   const bool only_searches = deletion.horizon == Hlc{};
+  const bool needs_any_survivor = only_searches && deletion.recreated == Hlc{};
   const std::size_t most =
-      std::min(budget / kLeafCost + 1, only_searches ? kLeavesToFindSurvivor : SIZE_MAX);
+      std::min(budget / kLeafCost + 1, needs_any_survivor ? kLeavesToFindSurvivor : SIZE_MAX);
   std::vector<Item> items;
   bool more = false;
   absl::Status status = replica_.read_range(tx.view, std::max(key.from, deletion.next), key.end,
@@ -180,17 +181,17 @@ absl::StatusOr<bool> KeyExpiry::delete_contents(Transaction& tx, HlcClock& hlc,
     spend_budget(budget, 1);
     const char field = item.key[key.from.size()];
     if (!layout::holds_contents(field)) continue;
-    deletion.has_survivors |=
-        field != layout::kSegmentField &&
-        std::ranges::any_of(item.object.versions, [&](const Version& each) {
-          return is_value(each) && !hidden.has(storage::policy_of(item.key), each);
-        });
+    for (const Version& each : item.object.versions)
+      if (field != layout::kSegmentField && is_value(each) &&
+          !hidden.has(storage::policy_of(item.key), each))
+        deletion.oldest_survivor = std::min(deletion.oldest_survivor, each.hlc);
     if (layout::is_string(item.key)) continue;
     status = delete_versions(tx, hlc, item.key, item.object, deletion.horizon, budget);
     if (!status.ok()) return status;
   }
   if (more) deletion.next = storage::next_key(items.back().key);
-  return more && !(only_searches && deletion.has_survivors);
+  const bool is_found = needs_any_survivor ? deletion.has_survivors() : deletion.has_earlier_life();
+  return more && !(only_searches && is_found);
 }
 
 absl::Status KeyExpiry::delete_versions(Transaction& tx, HlcClock& hlc, const std::string& leaf,
@@ -206,14 +207,23 @@ absl::Status KeyExpiry::delete_records(Transaction& tx, HlcClock& hlc, const Exp
                                        const std::string& leaf, const Deletion& deletion) {
   const auto ttls = read(tx.view, leaf);
   if (!ttls.ok()) return ttls.status();
+  // The comparison below looks at one past moment. Its result holds for later writes only if every
+  // replica had all of these records by then, and no deadline has passed on any clock since.
+  const std::int64_t next_ms = lifetime_at(ttls->records, deletion.at.ms).next_ms;
+  const bool is_unchanged = next_ms == 0 || next_ms > hlc.latest_elsewhere(pass.now).wall_ms();
+  const bool is_current =
+      replica_.peers().empty() || (is_unchanged && deletion.records.covers(ttls->dots()));
   Clock garbage;
   Clock expiries;
   std::vector<TtlRecord> rest;
   for (const TtlRecord& record : ttls->records) {
     const bool is_idle = may_be_garbage(record, *ttls, pass.until);
-    if (is_idle && deletion.records.contains(record.dot) && record.deadline_ms <= deletion.at.ms) {
+    const bool is_expiry = record.kind == TtlRecord::Kind::kExpired;
+    const bool is_spent = is_expiry && record.end <= deletion.horizon;
+    if (is_idle && deletion.records.contains(record.dot) && record.deadline_ms <= deletion.at.ms &&
+        (is_current || is_spent)) {
       garbage.add(record.dot);
-      if (record.kind == TtlRecord::Kind::kExpired) expiries.add(record.dot);
+      if (is_expiry) expiries.add(record.dot);
       continue;
     }
     rest.push_back(record);
@@ -222,9 +232,13 @@ absl::Status KeyExpiry::delete_records(Transaction& tx, HlcClock& hlc, const Exp
   const std::string ttl_leaf = layout::beside(leaf, layout::kTtlField);
   const Lifetime with = lifetime_at(ttls->records, pass.until.ms);
   const Lifetime without = lifetime_at(rest, pass.until.ms);
-  const bool may_exist = deletion.has_survivors || !rest.empty();
-  if (may_exist && (without.deadline.ms != with.deadline.ms || without.horizon > with.horizon)) {
+  const bool may_exist = deletion.has_survivors() || !rest.empty();
+  const bool differs = without.deadline.ms != with.deadline.ms || without.horizon > with.horizon;
+  if (deletion.has_earlier_life() || (may_exist && differs)) {
     garbage = std::move(expiries);
+    for (const TtlRecord& record : ttls->records)
+      if (record.kind == TtlRecord::Kind::kEnded && record.former_ms > pass.until.ms)
+        queue_.schedule(tx.batch, ttl_leaf, {WallMs{record.former_ms}, record.dot.actor});
     // The key may live by a former deadline, which has not been scheduled.
     if (with.deadline.ms != 0 && !with.since.has_value())
       queue_.schedule(tx.batch, ttl_leaf, {WallMs{with.deadline.ms}, with.deadline.dot.actor});

@@ -66,8 +66,13 @@ class KeyExpiry {
     WallMs at;
     Hlc horizon;
     Clock records;
+    Hlc recreated;       // See Lifetime::recreated.
     std::string next{};  // The storage key at which it resumes, or empty before it has begun.
-    bool has_survivors = false;  // It has passed a visible value.
+    Hlc oldest_survivor = kMaxHlc;  // The oldest visible value that it has passed.
+
+    bool has_survivors() const { return oldest_survivor != kMaxHlc; }
+    // True if a value from before the key was created again still waits for its earlier TTL.
+    bool has_earlier_life() const { return oldest_survivor < recreated; }
   };
 
   // The reporting half of on_due().

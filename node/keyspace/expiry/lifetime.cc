@@ -8,7 +8,7 @@ namespace kv {
 namespace {
 
 Lifetime::Deadline deadline_in(const TtlRecord& record, std::int64_t ms) {
-  return {ms, record.leaf, record.dot, record.hlc};
+  return {ms, record.leaf, record.dot, record.hlc, record.since};
 }
 
 bool is_running(const TtlRecord& record, std::int64_t now_ms) {
@@ -26,6 +26,7 @@ bool outlasts(const TtlRecord& record, const Lifetime::Deadline& other) {
 std::int64_t former_deadline(const TtlRecord& record, std::span<const TtlRecord> all) {
   if (KV_PLANTED(kDeleteDropsTtl)) return 0;
   if (record.kind == TtlRecord::Kind::kCreated) return 0;
+  if (record.kind == TtlRecord::Kind::kEnded) return record.former_ms;
   const bool is_recreated = std::ranges::any_of(all, [&](const TtlRecord& other) {
     return other.kind == TtlRecord::Kind::kCreated && other.since.wall_ms() < record.former_ms;
   });
@@ -51,21 +52,53 @@ void add_passed(Lifetime& life, Hlc since, Hlc end, const Lifetime::Deadline& de
   if (!life.since.has_value()) life.passed = deadline;
 }
 
+// Adds a TTL that has passed, except where a longer one covers the same writes. That one may have been
+// deleted concurrently, since the writes that outlive a delete keep their TTL.
+void add_passed_beside_deletes(Lifetime& life, const TtlRecord& passed, Hlc end,
+                               Lifetime::Deadline deadline, std::span<const TtlRecord> all,
+                               std::int64_t now_ms) {
+  // A SET replaces the TTLs that it sees by a kDeleted record too, which must not prolong its own.
+  if (passed.leaf != layout::kTtlField) return add_passed(life, passed.since, end, deadline);
+  const Hlc own_end = end;
+  for (const TtlRecord& deleted : all) {
+    const bool is_delete = deleted.kind == TtlRecord::Kind::kDeleted ||
+                           (deleted.kind == TtlRecord::Kind::kEnded && passed.since < deleted.end);
+    if (!is_delete || deleted.since >= end || former_deadline(deleted, all) <= now_ms) continue;
+    // If the passed TTL has replaced the longer one, it or the next record names that deadline.
+    const auto has_shortened = [&](const TtlRecord& other) {
+      const bool is_successor = other.kind == TtlRecord::Kind::kSet || other.since >= own_end;
+      return is_successor && other.former_ms >= deleted.former_ms;
+    };
+    if (std::ranges::any_of(all, has_shortened)) continue;
+    end = deleted.since;
+    deadline = {};
+  }
+  if (end == own_end || end > passed.since) add_passed(life, passed.since, end, deadline);
+}
+
 // Adds the former deadline of a record that is not running. Among such deadlines, too, the longest
 // that covers a write wins.
 void add_former(Lifetime& life, const TtlRecord& record, std::span<const TtlRecord> all,
                 std::int64_t now_ms) {
   const Lifetime::Deadline former = deadline_in(record, former_deadline(record, all));
   if (former.ms == 0) return;
+  const bool is_of_earlier_life = record.kind == TtlRecord::Kind::kEnded;
   if (former.ms > now_ms) {
-    if (!life.since.has_value() && former.ms > life.deadline.ms) life.deadline = former;
+    if (is_of_earlier_life)
+      life.recreated = std::max(life.recreated, record.end);
+    else if (!life.since.has_value() && former.ms > life.deadline.ms)
+      life.deadline = former;
     return;
   }
-  Hlc end = former.end();
-  for (const TtlRecord& other : all)
-    if (former_deadline(other, all) > now_ms) end = std::min(end, other.since);
+  Hlc end = is_of_earlier_life ? record.end : former.end();
+  for (const TtlRecord& other : all) {
+    // Another replica may have created the key again even earlier.
+    const bool is_new_life = is_of_earlier_life && other.kind == TtlRecord::Kind::kCreated;
+    if (is_new_life || former_deadline(other, all) > now_ms) end = std::min(end, other.since);
+  }
+  const bool ends_key = !is_of_earlier_life && end == former.end();
   if (end > record.since)
-    add_passed(life, record.since, end, end == former.end() ? former : Lifetime::Deadline{});
+    add_passed(life, record.since, end, ends_key ? former : Lifetime::Deadline{});
 }
 
 }  // namespace
@@ -73,6 +106,8 @@ void add_former(Lifetime& life, const TtlRecord& record, std::span<const TtlReco
 Hlc Lifetime::Deadline::end() const {
   return std::max(hlc_from_wall(WallMs{ms}), Hlc{hlc.bits + 1});
 }
+
+Hlc Lifetime::start() const { return std::max(since.value_or(horizon), recreated); }
 
 bool is_overridden(const TtlRecord& record, std::span<const TtlRecord> all) {
   if (KV_PLANTED(kSetTimeNotOverridden)) return false;
@@ -94,12 +129,13 @@ Lifetime lifetime_at(std::span<const TtlRecord> records, std::int64_t now_ms) {
   }
   for (const TtlRecord& record : records) {
     if (is_running(record, now_ms) || is_overridden(record, records)) continue;
-    if (record.kind == TtlRecord::Kind::kExpired) add_passed(life, record.since, record.end, {});
+    if (record.kind == TtlRecord::Kind::kExpired)
+      add_passed_beside_deletes(life, record, record.end, {}, records, now_ms);
     if (record.deadline_ms != 0) {
       const Lifetime::Deadline deadline = deadline_in(record, record.deadline_ms);
       Hlc end = deadline.end();
       if (KV_PLANTED(kLateWriteExpires)) end = std::max(end, hlc_from_wall(WallMs{now_ms}));
-      add_passed(life, record.since, end, deadline);
+      add_passed_beside_deletes(life, record, end, deadline, records, now_ms);
     }
     add_former(life, record, records, now_ms);
   }

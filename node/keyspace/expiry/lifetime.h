@@ -5,7 +5,8 @@
 //
 // So the expired versions of a key are those before one timestamp, its *horizon*. It is where the
 // last passed TTL ends, but not later than where a running one begins. If no TTL is running, later
-// versions keep the deadline that was deleted or shortened concurrently, if there is one.
+// versions keep the deadline that was deleted or shortened concurrently, if there is one. That
+// deadline does not reach into a key that was created again, but still ends the writes before it.
 //
 // The result depends only on the set of records and on the time, so replicas agree. Thread-safe.
 #pragma once
@@ -26,6 +27,7 @@ struct Lifetime {
     char leaf = 0;
     Dot dot{};
     Hlc hlc{};
+    Hlc since{};  // Where its TTL begins.
 
     // Returns the first timestamp that the deadline does not cover. Timestamps may be ahead of the
     // clock, so it always covers its own version. Precondition: `ms` is not 0.
@@ -43,8 +45,13 @@ struct Lifetime {
   std::int64_t next_ms = 0;     // The horizon does not move before this time.
   std::int64_t longest_ms = 0;  // The latest future deadline of any record, even a replaced one.
 
+  // When the key was last created again, if older versions are yet to expire by an earlier TTL.
+  Hlc recreated{};
+
   bool hides_versions() const { return horizon != Hlc{}; }
   bool has_ended() const { return passed.ms != 0; }
+  // Returns the timestamp at which the key's current life begins. A new write must not precede it.
+  Hlc start() const;
 };
 
 // True if `record` is stored in a string, and one of `all` has replaced it.

@@ -20,6 +20,9 @@ constexpr std::size_t kMaxAbsentOverrides = 4;
 // Renewals are frequent, so they read less of a key than its first TTL does.
 constexpr std::size_t kMaxVersionsPerRenewal = 128;
 
+// A key keeps the deadlines of this many earlier lives. Writes to older ones expire with the oldest.
+constexpr std::ptrdiff_t kMaxEndedLives = 4;
+
 // Rounds down to a millisecond, so that a horizon does not fall between the writes of one command.
 Hlc start_of_millisecond(Hlc hlc) { return hlc_from_wall(WallMs{hlc.wall_ms()}); }
 
@@ -63,7 +66,7 @@ absl::Status TtlWriter::prepare(KeyChange& change, bool deletes_strings,
     const bool was_permanent = exists && life_.deadline.ms == 0;
     if (!stored_.old.leaf.empty() || std::ranges::any_of(stored_.records, is_in_ttl_leaf))
       planned_ = TtlRecord{.kind = was_permanent ? TtlKind::kCreated : TtlKind::kDeleted,
-                           .since = life_.since.value_or(life_.horizon)};
+                           .since = life_.since.value_or(life_.start())};
   } else if (is_new_key_) {
     if (ms != 0 || !stored_.records.empty() || stored_.old.has_any)
       planned_ = TtlRecord{.kind = ms == 0 ? TtlKind::kCreated : TtlKind::kSet, .deadline_ms = ms};
@@ -113,7 +116,7 @@ void TtlWriter::plan_deadline(std::int64_t ms) {
 }
 
 Hlc TtlWriter::survey_versions() {
-  Hlc oldest = hlc_from_wall(view_.now());
+  Hlc oldest = std::max(hlc_from_wall(view_.now()), life_.recreated);
   std::size_t left = life_.since.has_value() ? kMaxVersionsPerRenewal : SIZE_MAX;
   const bool is_complete = view_.visit_timestamps([&](Hlc hlc) {
     oldest = std::min(oldest, hlc);
@@ -142,6 +145,7 @@ absl::Status TtlWriter::finish() {
         TtlRecord{.deadline_ms = life_.deadline.ms, .since = life_.since.value_or(life_.horizon)};
   } else if (is_new_key_ && planned_->kind != TtlKind::kDeleted && first != kMaxHlc) {
     planned_->since = std::max(life_.horizon, start_of_millisecond(first));
+    if (!is_set_) ended_ = ended_life(planned_->since);
   }
   absl::Status status = replace_records(*std::move(planned_));
   if (!stored_.old.leaf.empty() && !has_deleted_)
@@ -153,7 +157,8 @@ absl::Status TtlWriter::finish() {
 
 bool TtlWriter::is_expiry_recorded() const {
   Hlc end{};
-  for (const TtlRecord& record : stored_.records) end = std::max(end, record.end);
+  for (const TtlRecord& record : stored_.records)
+    if (record.kind == TtlKind::kExpired) end = std::max(end, record.end);
   return end == life_.horizon;
 }
 
@@ -175,6 +180,25 @@ TtlRecord::Origins TtlWriter::origins_to_override() const {
   return origins;
 }
 
+std::optional<TtlRecord> TtlWriter::ended_life(Hlc created) const {
+  if (is_alone_ || life_.deadline.ms == 0) return std::nullopt;
+  const Hlc since = std::max(life_.since.value_or(life_.deadline.since), life_.horizon);
+  const std::int64_t former_ms = longest_known_deadline(view_);
+  if (former_ms == 0 || created <= since) return std::nullopt;
+  return TtlRecord{.kind = TtlKind::kEnded, .former_ms = former_ms, .since = since, .end = created};
+}
+
+bool TtlWriter::outlives(const TtlRecord& old, const TtlRecord& next) const {
+  if (old.kind != TtlKind::kEnded || old.former_ms <= view_.cutoff_ms()) return false;
+  // Some of its versions have expired by another TTL, or the new one covers them.
+  if (old.since < life_.horizon || old.end > next.since) return false;
+  const auto is_later_life = [&](const TtlRecord& other) {
+    return other.kind == TtlKind::kEnded && other.end > old.end;
+  };
+  const std::ptrdiff_t added = ended_.has_value() ? 1 : 0;
+  return std::ranges::count_if(stored_.records, is_later_life) + added < kMaxEndedLives;
+}
+
 absl::Status TtlWriter::replace_records(TtlRecord record) {
   if (!is_alone_ && life_.longest_ms > record.deadline_ms)
     record.former_ms = longest_known_deadline(view_);
@@ -191,6 +215,7 @@ absl::Status TtlWriter::replace_records(TtlRecord record) {
   for (const TtlRecord& old : stored_.records) {
     newest_ = std::max(newest_, old.hlc);
     if (!is_in_ttl_leaf(old) || (old.kind == TtlKind::kExpired && keeps_expiry)) continue;
+    if (may_keep && outlives(old, record)) continue;
     const bool is_same = old.kind == record.kind && old.kind != TtlKind::kSet &&
                          (is_set_ || old.former_ms == record.former_ms);
     if (is_needed && keeps_expiry && is_same)
@@ -204,6 +229,10 @@ absl::Status TtlWriter::replace_records(TtlRecord record) {
                                        .end = life_.horizon,
                                        .overrides = record.overrides},
                                       std::exchange(replaced, {}));
+    if (!status.ok()) return status;
+  }
+  if (ended_.has_value()) {
+    const absl::Status status = store(*ended_, std::exchange(replaced, {}));
     if (!status.ok()) return status;
   }
   if (is_needed) return store(record, std::move(replaced));

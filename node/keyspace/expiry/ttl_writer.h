@@ -3,7 +3,8 @@
 // A new record replaces all that its writer sees. What has expired stays stored, because another
 // replica may have renewed the key, and a record of kind kExpired keeps it hidden. The records are
 // written after the command's other leaves, in the same batch, so that they cover those whatever the
-// clock shows. Not thread-safe.
+// clock shows. A key that is created again keeps a record of kind kEnded for the concurrent writes to
+// its earlier life. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -41,6 +42,10 @@ class TtlWriter {
   bool is_expiry_recorded() const;
   // Returns the origins of the TTLs in strings that a new record replaces.
   TtlRecord::Origins origins_to_override() const;
+  // Returns the kEnded record for the life that the command's new key follows, if one is needed.
+  std::optional<TtlRecord> ended_life(Hlc created) const;
+  // True if `old` is a kEnded record that must stay beside the new record `next`.
+  bool outlives(const TtlRecord& old, const TtlRecord& next) const;
   // Replaces the stored records by `record`, or by none if nobody can need it.
   absl::Status replace_records(TtlRecord record);
   // Writes one version of leaf `T`, which supersedes the versions `replaced`.
@@ -55,11 +60,12 @@ class TtlWriter {
   const bool is_alone_;            // The replica has no peers, so nothing is concurrent.
 
   std::optional<TtlRecord> planned_;
-  Hlc newest_{};                   // The latest timestamp that the new record must cover.
-  bool is_new_key_ = false;        // The command deletes the key or creates it.
-  bool has_deleted_ = false;       // The old contents have been deleted.
-  bool is_set_ = false;            // The command sets a string together with its TTL.
-  bool is_in_new_string_ = false;  // The string that it assigns holds the key's TTL.
+  std::optional<TtlRecord> ended_;  // It is written beside the planned record.
+  Hlc newest_{};                    // The latest timestamp that the new record must cover.
+  bool is_new_key_ = false;         // The command deletes the key or creates it.
+  bool has_deleted_ = false;        // The old contents have been deleted.
+  bool is_set_ = false;             // The command sets a string together with its TTL.
+  bool is_in_new_string_ = false;   // The string that it assigns holds the key's TTL.
 };
 
 }  // namespace kv

@@ -4,6 +4,9 @@
 // a version of leaf `T`. Its value is text: the letter of the kind, then `deadline_ms`, `former_ms`,
 // `since`, `end` and the `overrides`, each after a space. Its Version::until says when garbage
 // collection looks at it.
+//
+// Version 0.4.0 does not know kEnded. So that it can read and collect such a record, it is encoded
+// as a kCreated whose `since` is the record's `end`, and whose `end` is the record's `since`.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +27,7 @@ struct TtlRecord {
     kDeleted = 'd',  // The key was deleted or replaced while it had a TTL.
     kCreated = 'c',  // The key was created again, without a TTL.
     kExpired = 'x',  // A writer found that the key had expired. This holds whatever a clock shows.
+    kEnded = 'e',    // The key was created again at `end`. Earlier writes keep `former_ms`.
   };
   using Origins = absl::InlinedVector<Hlc, 2>;
 
@@ -33,7 +37,7 @@ struct TtlRecord {
   // may still rely on it.
   std::int64_t former_ms = 0;
   Hlc since{};  // When the key was created, as far as the writer knew.
-  Hlc end{};    // Of kExpired: the versions before this timestamp have expired.
+  Hlc end{};    // Of kExpired and kEnded: the record is about the versions before this timestamp.
   // The TTLs in strings that this record replaces, by their `origin`.
   Origins overrides{};
 

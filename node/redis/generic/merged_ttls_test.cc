@@ -4,6 +4,8 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -177,7 +179,7 @@ constexpr std::array<std::int64_t, 6> kTtlPausesMs = {0, 0, 1, 30, 400, 4000};
 
 // A single node of format 2 stands for Redis. It deletes an expired key at once, and has no horizon.
 TEST(MergedTtls, OneWriterSeesOneServerThroughTheVoteAndFailovers) {
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
     Rng rng(seed);
     Database server;
     server.replica().reopen(2);
@@ -210,7 +212,7 @@ TEST(MergedTtls, OneWriterSeesOneServerThroughTheVoteAndFailovers) {
 }
 
 TEST(MergedTtls, TwoWritersConvergeAndGarbageCollectionChangesNothingVisible) {
-  for (std::uint64_t seed = 1; seed <= 100 && !HasFailure(); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 1000 && !HasFailure(); ++seed) {
     Rng rng(seed);
     TtlRegions regions;
     const auto state = [&] {
@@ -281,6 +283,160 @@ TEST(MergedTtls, OfTwoDeletedTtlsAConcurrentWriteKeepsTheLonger) {
   EXPECT_EQ(lifetime_at(records, 100).horizon.wall_ms(), 20);
   EXPECT_EQ(lifetime_at(records, 100).deadline.ms, 900);
   EXPECT_EQ(lifetime_at(records, 900).horizon.wall_ms(), 900);
+}
+
+// In each history eu adds `late` under a TTL that ends at 1,060 s. Then us, which has not heard of
+// that, ends the key and creates it again.
+TEST(MergedTtls, AWriteBesideADeleteKeepsItsTtlThoughTheKeyIsCreatedAgain) {
+  const std::array<std::pair<const char*, const char*>, 9> histories{{
+      {"DEL k; SADD k new", "-1"},
+      {"DEL k; SADD k new; EXPIRE k 600", "1605"},
+      {"DEL k; SADD k new; EXPIRE k 600; EXPIRE k 900", "1905"},
+      {"DEL k; SADD k new; EXPIRE k 600; PERSIST k", "-1"},
+      {"SREM k old; SADD k new", "-1"},
+      {"EXPIRE k 1; 2; SADD k new", "-1"},
+      {"DEL k; SADD k between; DEL k; SADD k new", "-1"},
+      {"DEL k; SADD k between; EXPIRE k 600; DEL k; SADD k new", "-1"},
+      {"DEL k; SADD k between; EXPIRE k 600; DEL k; SADD k new; EXPIRE k 900", "1905"},
+  }};
+  for (const auto& [in_us, deadline] : histories)
+    for (const bool collects_early : {false, true}) {
+      SCOPED_TRACE(absl::StrCat(in_us, collects_early ? ", with garbage collection" : ""));
+      TtlRegions regions;
+      regions.play(regions.eu, "SADD k old; EXPIRE k 60");
+      regions.exchange();
+      regions.play(regions.eu, "SADD k late; 5");
+      regions.play(regions.us, in_us);
+      regions.exchange();
+      if (collects_early) regions.collect_garbage();
+      const bool was_shortened = std::string_view(in_us).starts_with("EXPIRE");
+      EXPECT_EQ(regions.ask("SCARD k"), was_shortened ? "1" : "2");
+      regions.play(regions.eu, "60");
+      for (const char* when : {"at once", "after garbage collection"}) {
+        EXPECT_EQ(regions.ask("SMEMBERS k"), "[new]") << when;
+        EXPECT_EQ(regions.ask("SCARD k"), "1") << when;
+        EXPECT_EQ(regions.ask("EXPIRETIME k"), deadline) << when;
+        regions.collect_garbage();
+      }
+      EXPECT_EQ(regions.objects_at_the_end(), 0U);
+    }
+}
+
+TEST(MergedTtls, TheTtlOfAnEarlierLifeSparesWhatEitherRegionCreatedAgain) {
+  TtlRegions regions;
+  regions.play(regions.eu, "SADD k old; EXPIRE k 60");
+  regions.exchange();
+  regions.play(regions.eu, "DEL k; SADD k a; 5");
+  regions.play(regions.us, "DEL k; SADD k b");
+  regions.exchange();
+  regions.collect_garbage();
+  regions.play(regions.eu, "60");
+  EXPECT_EQ(regions.ask("SMEMBERS k"), "[a b]");
+  regions.collect_garbage();
+  EXPECT_EQ(regions.ask("SMEMBERS k"), "[a b]");
+  EXPECT_EQ(regions.eu.stored_objects(), 2U);
+}
+
+TEST(MergedTtls, TheTtlOfAnEarlierLifeSparesTheWritesOfASlowClock) {
+  TtlRegions regions;
+  regions.play(regions.eu, "SADD k old; EXPIRE k 60; DEL k");
+  regions.eu.set_wall(regions.us.wall().ms + 5000);
+  regions.eu.run("SADD k a");
+  regions.exchange();
+  regions.play(regions.us, "SADD k b; 60");
+  regions.exchange();
+  EXPECT_EQ(regions.ask("SMEMBERS k"), "[a b]");
+}
+
+TEST(MergedTtls, EarlierLivesAreBoundedAndGoIfNoWriteNeedsThem) {
+  TtlRegions regions;
+  for (int i = 0; i < 20; ++i) regions.play(regions.eu, "DEL k; SADD k a; EXPIRE k 600");
+  const auto stored_records = [&] {
+    std::size_t records = 0;
+    const absl::Status status = regions.eu.replica().engine().scan(
+        storage::Family::kObjects, "", "", [&](std::string_view key, std::string_view record) {
+          if (layout::is_ttl(key.substr(sizeof(Partition::value))))
+            records += regions.eu.replica()->decode(record)->versions.size();
+          return true;
+        });
+    EXPECT_TRUE(status.ok());
+    return records;
+  };
+  EXPECT_EQ(stored_records(), 5U) << "the TTL, and four earlier lives";
+  regions.collect_garbage();
+  EXPECT_EQ(stored_records(), 1U);
+}
+
+TEST(MergedTtls, AnEarlierLifeIsStoredInAFormThatVersion040TakesForACreation) {
+  const TtlRecord ended{
+      .kind = TtlRecord::Kind::kEnded, .former_ms = 60, .since = Hlc{7}, .end = Hlc{9}};
+  EXPECT_EQ(encode_ttl_record(ended), "c 0 60 9 7");
+  EXPECT_EQ(decode_ttl_record("c 0 60 9 7").value().kind, TtlRecord::Kind::kEnded);
+  EXPECT_EQ(decode_ttl_record("c 0 60 9 7").value().end, ended.end);
+  EXPECT_EQ(decode_ttl_record("c 0 60 9 0").value().kind, TtlRecord::Kind::kCreated);
+}
+
+TEST(MergedTtls, ADeleteDoesNotBringBackWhatAShortenedTtlHasEnded) {
+  for (const char* afterwards : {"", "SADD k new; EXPIRE k 900; SREM k new"}) {
+    TtlRegions regions;
+    regions.play(regions.eu, "SADD k old; EXPIRE k 600");
+    regions.exchange();
+    regions.play(regions.us, "DEL k");
+    regions.play(regions.eu, "SADD k a; EXPIRE k 5; 6");
+    regions.play(regions.eu, afterwards);
+    regions.exchange();
+    EXPECT_EQ(regions.ask("SMEMBERS k"), "[]") << afterwards;
+  }
+}
+
+class ThreeRegions : public testing::Test {
+ protected:
+  ThreeRegions() {
+    for (Database* db : {&eu_, &us_, &ap_}) db->bucket().layout = BucketLayout::kSingle;
+  }
+
+  void wait(std::int64_t seconds) {
+    for (Database* db : {&eu_, &us_, &ap_}) db->set_wall(db->wall().ms + 1000 * seconds);
+  }
+  // Counts requests as a rate limiter with windows of 10 s does.
+  static void count(Database& at, int requests) {
+    at.run(absl::StrCat("INCRBY k ", requests));
+    at.run("EXPIRE k 10 NX");
+  }
+  static void send(Database& from, Database& to) { to.replica().repair_from(from.replica()); }
+
+  Database eu_{0, 3};
+  Database us_{1, 3};
+  Database ap_{2, 3};
+};
+
+TEST_F(ThreeRegions, ARequestCountsUntilItsDeletedWindowEndsThoughAnEarlierOneHasPassed) {
+  count(eu_, 100);
+  wait(5);
+  count(us_, 10);
+  send(us_, ap_);
+  us_.run("DEL k");
+  wait(1);
+  count(ap_, 1);
+  wait(6);
+  send(eu_, us_);
+  send(ap_, us_);
+  EXPECT_EQ(us_.run("GET k"), "\"1\"");
+  EXPECT_EQ(us_.run("EXPIRETIME k"), "1015");
+}
+
+// The windows of eu and ap alternate and overlap, so us never sees the counter expire.
+TEST_F(ThreeRegions, OverlappingWindowsDoNotKeepARequestForEver) {
+  count(us_, 1000);
+  for (Database* opener : {&eu_, &ap_, &eu_, &ap_, &eu_}) {
+    wait(4);
+    count(us_, 1);
+    wait(4);
+    count(*opener, 1);
+    send(*opener, us_);
+    count(us_, 1);
+  }
+  EXPECT_EQ(us_.run("GET k"), "\"6\"") << "the requests since the older open window began";
 }
 
 TEST(MergedTtls, AScanForDeletesFindsAnExpiredKeyButNoDeletedOne) {

@@ -1,6 +1,7 @@
 #include "node/redis/key/key_writer.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -16,6 +17,23 @@ namespace {
 
 // While a replica is away, a key may expire and be written again many times. Each time adds a version.
 constexpr std::size_t kMaxExpiredVersions = 8;
+
+// A counter with this many versions continues its sum even after a deadline has passed.
+constexpr std::size_t kMaxVersionsForNewSum = 32;
+
+// Returns the latest deadline of the key that has passed. It is after the horizon if a concurrent TTL
+// keeps some of the writes alive.
+Hlc last_passed_deadline(KeyView& view) {
+  if (!has_ttl_records(view.keyspace().replica())) return {};
+  std::int64_t last_ms = 0;
+  for (const TtlRecord& record : view.ttls().records) {
+    if (record.kind == TtlRecord::Kind::kEnded || is_overridden(record, view.ttls().records))
+      continue;
+    for (const std::int64_t ms : {record.deadline_ms, record.former_ms, record.end.wall_ms()})
+      if (view.is_past(ms)) last_ms = std::max(last_ms, ms);
+  }
+  return hlc_from_wall(WallMs{last_ms});
+}
 
 }  // namespace
 
@@ -57,7 +75,7 @@ absl::Status KeyWriter::write_first_batch(bool may_split) {
 absl::Status KeyWriter::write_batch(std::size_t most) {
   if (!buffer_.has_pending()) return absl::OkStatus();
   // Even if this node's clock is behind, the writes must fall within the key's current life.
-  const Hlc earliest = view_.lifetime().since.value_or(view_.hidden().horizon);
+  const Hlc earliest = view_.lifetime().start();
   for (LeafWrite& each : buffer_.take_batch(most)) {
     KeyWrite next{.key = std::move(each.leaf),
                   .value = std::move(each.value),
@@ -150,6 +168,15 @@ absl::Status KeyWriter::limit_expired_versions(const std::string& leaf) {
 
 absl::Status KeyWriter::prepare(KeyWrite& write) {
   write.expired_before = view_.hidden().horizon;
+  // A sum expires by the time of its last increment. Where the windows of a rate limiter keep
+  // overlapping between regions it would never do so, unless a new sum begins after each deadline.
+  const Hlc passed = last_passed_deadline(view_);
+  if (passed > write.expired_before && write.value.has_value() &&
+      storage::policy_of(write.key).adds()) {
+    const auto sums = target_.keyspace.replica().read(target_.tx.view, write.key);
+    if (!sums.ok()) return sums.status();
+    if (sums->versions.size() < kMaxVersionsForNewSum) write.expired_before = passed;
+  }
   if (layout::is_field_expiry(write.key)) return prepare_field_expiry(write);
   return format2::ExpiryWriter(view_, target_).spare_early_expiries(write);
 }
