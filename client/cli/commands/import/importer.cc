@@ -219,7 +219,8 @@ bool Importer::is_restored_sibling(const Record& record, const std::string& poli
   }
   if (!is_admin_.has_value()) {
     const client::Result<client::Login> login = client_.who_am_i(timeout_);
-    is_admin_ = !login.ok() || login->name.empty() || login->permissions.admin;
+    if (!login.ok()) return true;  // The node decides, and the next sibling asks again.
+    is_admin_ = login->name.empty() || login->permissions.admin;
   }
   return *is_admin_;
 }
