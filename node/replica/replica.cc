@@ -784,6 +784,11 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
     arrived.join(fresh);
   }
   state_.clock.join(arrived);
+  if (!their_clock.empty()) {
+    Clock contexts = their_clock;
+    for (const Item& item : items) contexts.join(item.object.context);
+    inherit(contexts);
+  }
   for (std::size_t i = 0; i < items.size(); ++i)
     join_item(tx, items[i], their_clock, known, transfers, mine[i], requests_of(i));
   for (const auto& [i, found] : requests) add_requests(tx, found.fresh);
@@ -830,7 +835,6 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
     KV_MARK(kDeltaLost);
   strip(mine, state_.clock);
   if (!mine.context.empty()) KV_MARK(kContextOutlivedPage);
-  if (!mine.context.empty() && !their_clock.empty()) inherit(mine.context);
   if (mine.versions.size() > 1) KV_MARK(kSiblingsJoined);
   // Watchers also hear of writes that lost, and of versions that the join removed without a new dot.
   Clock fresh = dots_to_announce(item, known);
