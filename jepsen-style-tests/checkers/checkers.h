@@ -37,9 +37,10 @@ class ClocksOff {
   // nodes, several clocks were wrong, links were slow, or a node had not heard two peers since it started.
   // Otherwise a wrong clock excuses no more than a skew within the limit does.
   bool is_uncorrected_between(std::int64_t from_us, std::int64_t to_us) const;
-  // How far from the true time a TTL may end. A wrong clock may have both started and ended it.
-  std::int64_t tolerance_us(const Rules& rules) const {
-    return rules.clock_tolerance_us * (spells_.empty() ? 1 : 2);
+  // How far from the true time the put's TTL may end. A wrong clock may have both started and ended it.
+  std::int64_t tolerance_us(const history::Operation& put, const Rules& rules) const {
+    const std::int64_t end_us = put.start_us + put.ttl_us + rules.clock_tolerance_us;
+    return rules.clock_tolerance_us * (between(put.start_us, end_us) ? 2 : 1);
   }
 
  private:

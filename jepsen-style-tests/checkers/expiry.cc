@@ -96,7 +96,7 @@ void check_expiry(const history::History& history, const KeyOperations& key, con
       // Its time counts from when a node took it: by the answer, or by nobody knows when.
       if (write.outcome != Outcome::kOk) continue;
       const std::int64_t gone_us = write.end_us + write.ttl_us;
-      if (read->start_us <= gone_us + clocks_off.tolerance_us(rules) ||
+      if (read->start_us <= gone_us + clocks_off.tolerance_us(write, rules) ||
           clocks_off.is_uncorrected_between(write.start_us, read->end_us))
         continue;
       verdict.add(Demand::kExpired,

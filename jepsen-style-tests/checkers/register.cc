@@ -43,7 +43,7 @@ class Register : public Visitor {
     if (op.outcome == Outcome::kNotApplied) return;
     if (op.kind == Kind::kDelete) ends_values(op);
     if (op.kind == Kind::kPut && op.ttl_us > 0)
-      expiring_.emplace(op.start_us + op.ttl_us - clocks_off_->tolerance_us(rules_), &op);
+      expiring_.emplace(op.start_us + op.ttl_us - clocks_off_->tolerance_us(op, rules_), &op);
   }
 
   void end(std::size_t index, const Operation& op) override {

@@ -391,6 +391,7 @@ WallMs Oracle::least_time_at(std::size_t node) const {
   return WallMs{now_ms() + offsets_ms().first - skew_->reading_error_ms()};
 }
 
+// A clock that was ahead and has been set back still runs on in the memory of a node that has lost its peer.
 std::int64_t Oracle::greatest_wall_ms() const {
   if (cluster_ == nullptr) return 0;
   if (true_time_.has_value()) return true_time_->latest().ms;
@@ -402,7 +403,10 @@ std::int64_t Oracle::greatest_wall_ms() const {
 void Oracle::check_time(const OfKey& key, const Version& version) {
   const std::size_t issuer = skew_->stepping_node();
   const bool knows_time = true_time_.has_value() && true_time_->knows_time(issuer);
-  const std::int64_t wall_ms = (knows_time ? true_time_->latest() : skew_->wall_in_use()).ms;
+  // A corrected time comes from some node's clock. A node that does not know the true time may use its own.
+  const std::int64_t most_ms =
+      knows_time ? greatest_wall_ms() : std::max(greatest_wall_ms(), cluster_->wall(issuer).ms);
+  const std::int64_t wall_ms = std::min(skew_->wall_in_use().ms, most_ms);
   const std::int64_t floor_ms =
       std::min(greatest_marker_[key.partition].wall_ms(), greatest_wall_ms());
   std::int64_t limit_ms = std::max({wall_ms + max_skew_ms_, key.greatest.first.wall_ms(), floor_ms,
@@ -415,8 +419,8 @@ void Oracle::check_time(const OfKey& key, const Version& version) {
       const OfKey* const leaf = find(layout::beside(*key.name, field));
       if (leaf == nullptr) continue;
       const auto add_if_seen = [&](const std::pair<Hlc, Dot>& write) {
-        if (!is_known || write.second.actor == version.dot.actor ||
-            mirror(issuer->second, key.partition).clock.contains(write.second))
+        if (write.second.actor == version.dot.actor ||
+            mirror(issuer, key.partition).clock.contains(write.second))
           limit_ms = std::max(limit_ms, write.first.wall_ms());
       };
       std::ranges::for_each(leaf->by_time, add_if_seen);

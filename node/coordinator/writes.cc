@@ -31,7 +31,11 @@ absl::Status check_counter_delete(const Replica& replica, const storage::View& v
 
 // True if the write is decided by a value of which only this node's clock says that it has expired.
 bool turns_on_expiry(const Replica& replica, const Transaction& tx, const KeyWrite& write) {
-  if (write.condition == Condition::kAlways && !storage::policy_of(write.key).first_wins())
+  const Policy& policy = storage::policy_of(write.key);
+  // The token of a read also covers the siblings that the read has hidden.
+  const bool replaces_hidden =
+      write.token.has_value() && (policy.keeps_each() || policy.name() == "custom");
+  if (write.condition == Condition::kAlways && !policy.first_wins() && !replaces_hidden)
     return false;
   const auto object = replica.read(tx.view, write.key);
   return object.ok() && std::ranges::any_of(object->versions, [&](const Version& version) {

@@ -1,6 +1,7 @@
 #include "node/core/core.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -59,6 +60,11 @@ bool is_atomic_repair(const Message& message, const Replicas& replicas) {
   const auto here = replicas.find(message.partition);
   return std::holds_alternative<SyncPage>(message.body) && here != replicas.end() &&
          here->second.has_transactional_keys();
+}
+
+void set_clock_uncertainty(Replicas& replicas, TimeDoubt doubt) {
+  for (auto& [partition, replica] : replicas)
+    keyspace_of(replica).set_clock_uncertainty_ms(std::abs(doubt.other_clock_ms));
 }
 
 bool is_about_topology(const Message& message) {
@@ -170,12 +176,17 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
 }
 
 Step Core::step_at(Now machine) {
-  const auto [now, doubt] = peer_states_.clocks.verdict().correct(machine);
+  const auto [time, doubt] = peer_states_.clocks.verdict().correct(machine);
+  // Redis commands start TTLs at Step::now, and end them earlier by their keyspace's uncertainty.
+  const Now now{time.mono, doubt.latest(time.wall), time.machine};
+  if (!replicas_.empty() && keyspace_of(replicas_.begin()->second).clock_uncertainty_ms() !=
+                                std::abs(doubt.other_clock_ms))
+    set_clock_uncertainty(replicas_, doubt);
   const bool begins = std::exchange(is_flushed_, false);
   if (begins) effects_.clear();
   if (begins) replies_seen_ = 0;
   Step step{now,
-            {storage::View(engine_, effects_.batch), effects_.batch, now.wall, doubt, WallMs{}},
+            {storage::View(engine_, effects_.batch), effects_.batch, time.wall, doubt, WallMs{}},
             effects_};
   if (begins && next_ring_ != nullptr) adopt_next_ring(step);
   return step;
@@ -449,7 +460,7 @@ absl::Status Core::receive(Step& step, NodeIndex from, Replica& replica, Group&&
 void Core::on_repair(Step& step, Partition partition, const Repair& repair) {
   const auto it = replicas_.find(partition);
   if (it == replicas_.end() || it->second.is_corrupt()) return;
-  hlc_.observe(step.now.wall, repair.version.hlc);
+  hlc_.observe(step.tx.wall, repair.version.hlc);
   local_.guard_actor(step, it->second, Clock{repair.version.dot});
   const absl::Status status = replication_->on_repair(step, it->second, repair);
   if (!status.ok()) step.effects.warnings.push_back(absl::StrCat("repair: ", status.ToString()));
@@ -524,6 +535,7 @@ void Core::adopt_next_ring(Step& step) {
   peer_states_.follow_members(step.now);
   const LocalReplicas::Changes changes = local_.follow_ring(before, step.effects.batch);
   forget(changes.released);
+  set_clock_uncertainty(replicas_, step.tx.doubt);
   for (const Partition partition : changes.created) syncs_.mark_unsynced(partition);
   follow_replicas(step);
   timelines_->on_new_ring(step);

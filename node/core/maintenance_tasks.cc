@@ -287,7 +287,7 @@ class RequestIdsTask final : public MaintenanceTask {
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
     if (must_wait_for_clocks(step) || replica.requests().size() == 0) return 0;
-    RequestClocks clocks{step.now.wall};
+    RequestClocks clocks{step.tx.wall};
     if (const auto time = strict::majority_time(peer_states_, replica.partition(), step.now))
       clocks.majority = RequestClocks::Bounds{time->earliest, time->latest};
     return replica.maintain_requests(step.tx, clocks, options_.requests, budget.entries);

@@ -294,7 +294,7 @@ absl::Status PushReceiver::apply_write(Step& step, NodeIndex from, Replica& repl
   }
   const Source source{from, replica.partition()};
   const Dot dot = (*copied)->dot;
-  hlc_.observe(step.now.wall, (*copied)->hlc);
+  hlc_.observe(step.tx.wall, (*copied)->hlc);
   Owed& owed = acks_[source];
   owed.acks.add(dot, std::nullopt);
   owed.is_awaited |= !group.answered;
@@ -305,7 +305,7 @@ absl::Status PushReceiver::apply_write(Step& step, NodeIndex from, Replica& repl
 
 absl::Status PushReceiver::on_delta(Step& step, NodeIndex from, Replica& replica,
                                     const Delta& delta) {
-  hlc_.observe(step.now.wall, delta.version.hlc);
+  hlc_.observe(step.tx.wall, delta.version.hlc);
   const Partition partition = replica.partition();
   const Dot dot = delta.version.dot;
   const Transfers transfers = transfers_of_(partition);

@@ -107,7 +107,9 @@ void PeerNetwork::await_clocks() const {
     const auto heard = std::ranges::count_if(links, has_clock) - 1;  // One is this node.
     const bool is_done = heard >= 2 || std::ranges::none_of(links, &LinkStatus::is_pending);
     // The first shard publishes its verdict a moment after a heartbeat has arrived.
-    if (is_done && (heard == 0 || !corrected_now().doubt.is_unchecked)) return;
+    const TimeDoubt doubt = corrected_now().doubt;
+    const bool is_behind = heard >= 2 ? doubt.any() : heard == 1 && doubt.is_unchecked;
+    if (is_done && !is_behind) return;
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
 }

@@ -26,11 +26,16 @@ std::optional<WallMs> at_majority(const Ring& ring, Partition partition, const R
 
 std::optional<MajorityTime> majority_time(const PeerStates& peer_states, Partition partition,
                                           Now now) {
+  // This node's own reading is the corrected one. Without that, a sole replica would act on a wrong clock.
+  const CorrectedTime own = peer_states.clocks.verdict().correct(now);
+  if (own.doubt.is_unchecked) return std::nullopt;
+  const WallBounds own_bounds{own_wall({now.mono, own.earliest()}).low_us,
+                              own_wall({now.mono, own.doubt.latest(own.now.wall)}).high_us};
   Readings least;
   Readings most;
   for (const NodeIndex node : peer_states.ring.holders(partition)) {
     const std::optional<WallBounds> wall =
-        node == peer_states.self ? own_wall(now) : peer_states.clocks.heard(node);
+        node == peer_states.self ? own_bounds : peer_states.clocks.heard(node);
     if (!wall.has_value()) continue;
     least.emplace_back(WallMs{(wall->low_us + now.mono.us) / 1000}, node);
     most.emplace_back(WallMs{(wall->high_us + now.mono.us) / 1000}, node);
@@ -40,8 +45,8 @@ std::optional<MajorityTime> majority_time(const PeerStates& peer_states, Partiti
   std::optional<WallMs> earliest = at_majority(peer_states.ring, partition, least);
   std::optional<WallMs> latest = at_majority(peer_states.ring, partition, most);
   if (!earliest.has_value() || !latest.has_value()) return std::nullopt;
-  if (KV_PLANTED(kStrictOwnClockEnds)) earliest = std::max(*earliest, now.wall);
-  if (KV_PLANTED(kStrictOwnClockStarts)) latest = std::min(*latest, now.wall);
+  if (KV_PLANTED(kStrictOwnClockEnds)) earliest = std::max(*earliest, now.machine);
+  if (KV_PLANTED(kStrictOwnClockStarts)) latest = std::min(*latest, now.machine);
   return MajorityTime{*earliest, *latest};
 }
 

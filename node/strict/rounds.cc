@@ -195,7 +195,7 @@ void Rounds::begin(Step& step, Key& key) {
     }
   }
   round.ballot = ballot_after(
-      std::max({hlc_from_wall(step.now.wall), voter_.latest(replica), time_of(round.newest)}));
+      std::max({hlc_from_wall(step.tx.wall), voter_.latest(replica), time_of(round.newest)}));
   const bool looks = unprepared.has_value() || (!key.must_ask && !would_change(step, key));
   if (!looks) {
     for (auto it = key.waiting.begin(); it != key.waiting.end();)

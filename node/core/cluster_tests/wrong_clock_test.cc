@@ -99,6 +99,10 @@ TEST_F(WrongClock, ANodeThatStartsAloneWithAFastClockDestroysNothing) {
   EXPECT_EQ(put(0, "siblings:k", "more", 0, Level::kOne).outcome, Outcome::kApplied);
   const WriteResult unsure = put(0, "register:k", "other", 0, Level::kOne, Condition::kAbsent);
   EXPECT_EQ(unsure.code, absl::StatusCode::kUnavailable) << unsure.message;
+  const Token token = cluster_.read_now(0, "siblings:k", Level::kOne).items.at(0).token;
+  EXPECT_EQ(
+      cluster_.write_now(0, "siblings:k", "merged", {.level = Level::kOne, .token = token}).code,
+      absl::StatusCode::kUnavailable);
   cluster_.heal_all();
   cluster_.run_for(2'000);
   EXPECT_EQ(get(0, "k"), "live ");
@@ -116,6 +120,32 @@ TEST_F(WrongClock, ASlowClockCutsNoTtlShortWhileOnlyOnePeerIsKnown) {
   cluster_.heal_all();
   cluster_.run_for(2'000);
   EXPECT_EQ(get(2, "register:k"), "live ");
+}
+
+TEST_F(WrongClock, RedisKeysOutliveAWrongClockWhileOnlyOnePeerIsKnown) {
+  cluster_.command_now(1, {"SET", "lock", "held", "EX", "3600"}, Level::kAll);
+  rest();
+  cluster_.stop(2);
+  for (const std::size_t node : {0U, 1U}) cluster_.stop(node);
+  for (const std::int64_t error_ms : {kErrorMs, -kErrorMs}) {
+    cluster_.set_wall_offset(0, error_ms);
+    for (const std::size_t node : {0U, 1U}) ASSERT_TRUE(cluster_.start(node));
+    cluster_.run_for(3'000);
+    for (int key = 0; key < 8; ++key)  // Each node is the primary of some.
+      cluster_.command_now(0, {"SET", absl::StrCat(error_ms, "/", key), "v", "EX", "3600"},
+                           Level::kQuorum);
+    cluster_.run_for(100);
+    for (const std::size_t node : {0U, 1U}) cluster_.stop(node);
+  }
+  cluster_.set_wall_offset(0, 0);
+  for (std::size_t node = 0; node < cluster_.size(); ++node) ASSERT_TRUE(cluster_.start(node));
+  cluster_.run_for(3'000);
+  EXPECT_EQ(cluster_.command_now(2, {"GET", "lock"}, Level::kAll).text, "held");
+  for (const std::int64_t error_ms : {kErrorMs, -kErrorMs})
+    for (int key = 0; key < 8; ++key)
+      EXPECT_EQ(
+          cluster_.command_now(2, {"GET", absl::StrCat(error_ms, "/", key)}, Level::kAll).text,
+          "v");
 }
 
 TEST_F(WrongClock, AJumpForgetsNoRequestIds) {

@@ -148,7 +148,7 @@ void LocalExecution::answer_with_clock(Step& step, CommandTask& task) {
     return replies_.answer(step, task, unavailable("a command is executed in parts"));
   const Replica& here = replicas_.at(task.partition);
   task.wrote = {here.actor(), here.clock().base(here.actor())};
-  replies_.answer(step, task, RedisReply::of(step.now.wall.ms), 0, here.clock());
+  replies_.answer(step, task, RedisReply::of(step.tx.earliest().ms), 0, here.clock());
 }
 
 RedisReply LocalExecution::count_on_disk(Step& step, const ClientCommand& command) {

@@ -59,7 +59,8 @@ void continue_scan(Shard& shard, const std::shared_ptr<VisibleScan>& scan, const
 void read_chunk(Shard& shard, ClientScan scan, bool visible_only, const Bill& bill,
                 const Shard::OnRead& done) {
   if (!visible_only) return submit_scan(shard, std::move(scan), bill, done);
-  continue_scan(shard, std::make_shared<VisibleScan>(std::move(scan), wall_now()), bill, done);
+  continue_scan(shard, std::make_shared<VisibleScan>(std::move(scan), corrected_now().earliest()),
+                bill, done);
 }
 
 PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket,
