@@ -17,7 +17,8 @@ class WrongClock : public testing::Test {
   }
 
   static sim::ClusterOptions options(std::uint32_t replicas) {
-    sim::ClusterOptions options{.partitions = 4, .voted_format = kLatestFormat, .n = replicas};
+    sim::ClusterOptions options{
+        .partitions = 4, .voted_format = kLatestFormat, .n = replicas, .core = {}};
     options.hears_clock_on_connect = false;
     options.core.scrub = {.bytes_per_s = 1'000'000, .pause_ms = 20};
     return options;
@@ -188,8 +189,8 @@ class WrongClockAtSoleReplica : public WrongClock {
 };
 
 TEST_F(WrongClockAtSoleReplica, ErasesOnlyWhileAPeerConfirmsTheTime) {
-  constexpr int kKeys = 20;
-  for (int i = 0; i < kKeys; ++i) {
+  constexpr int kKeysOfEachKind = 20;
+  for (int i = 0; i < kKeysOfEachKind; ++i) {
     put(1, absl::StrCat("long", i), "live", kHourMs);
     put(1, absl::StrCat("short", i), "brief", 2'000);
   }
@@ -202,7 +203,8 @@ TEST_F(WrongClockAtSoleReplica, ErasesOnlyWhileAPeerConfirmsTheTime) {
   cluster_.run_for(35'000);
   cluster_.set_wall_offset(0, 0);
   EXPECT_EQ(cluster_.expired(0), 0U);
-  for (int i = 0; i < kKeys; ++i) EXPECT_EQ(get(1, absl::StrCat("long", i)), "live ") << i;
+  for (int i = 0; i < kKeysOfEachKind; ++i)
+    EXPECT_EQ(get(1, absl::StrCat("long", i)), "live ") << i;
 }
 
 }  // namespace
