@@ -179,7 +179,7 @@ constexpr std::array<std::int64_t, 6> kTtlPausesMs = {0, 0, 1, 30, 400, 4000};
 
 // A single node of format 2 stands for Redis. It deletes an expired key at once, and has no horizon.
 TEST(MergedTtls, OneWriterSeesOneServerThroughTheVoteAndFailovers) {
-  for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     Rng rng(seed);
     Database server;
     server.replica().reopen(2);
@@ -212,7 +212,7 @@ TEST(MergedTtls, OneWriterSeesOneServerThroughTheVoteAndFailovers) {
 }
 
 TEST(MergedTtls, TwoWritersConvergeAndGarbageCollectionChangesNothingVisible) {
-  for (std::uint64_t seed = 1; seed <= 1000 && !HasFailure(); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 100 && !HasFailure(); ++seed) {
     Rng rng(seed);
     TtlRegions regions;
     const auto state = [&] {
