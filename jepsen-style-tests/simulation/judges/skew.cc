@@ -60,6 +60,7 @@ void SkewModel::judge(std::size_t node, Ears& ears) {
 
 void SkewModel::on_event(std::size_t node, std::size_t shard, const Event& event) {
   stepping_ = {node, shard};
+  wall_before_event_ = stepping_wall();
   if (!std::holds_alternative<WallHeard>(event) && !std::holds_alternative<PeerDown>(event)) return;
   Ears& ears = ears_[stepping_];
   if (ears.incarnation != cluster_.incarnation(node)) {

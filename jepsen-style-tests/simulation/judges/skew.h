@@ -6,6 +6,7 @@
 // and also later, when it hears too few to tell, as long as its own clock has not been touched.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -33,10 +34,9 @@ class SkewModel {
 
   // The most by which a node can have misread a peer's clock so far.
   std::int64_t reading_error_ms() const { return widest_us_ / 2000 + 1; }
-  // The time that the shard with the last event acts on.
-  WallMs wall_in_use() const {
-    return cluster_.time_at(stepping_.first, stepping_.second).now.wall;
-  }
+  // The latest time that the shard with the last event may act on. That event may have changed its
+  // verdict, which holds only from the next step on.
+  WallMs wall_in_use() const { return std::max(wall_before_event_, stepping_wall()); }
   std::size_t stepping_node() const { return stepping_.first; }
 
  private:
@@ -54,11 +54,15 @@ class SkewModel {
   std::int64_t ahead_ms(std::size_t node) const;  // its wall clock minus true time
   bool could_know(std::size_t node, const Ears& ears) const;
   void judge(std::size_t node, Ears& ears);
+  WallMs stepping_wall() const {
+    return cluster_.time_at(stepping_.first, stepping_.second).now.wall;
+  }
 
   const Cluster& cluster_;
   const std::int64_t limit_us_;
   std::map<std::pair<std::size_t, std::size_t>, Ears> ears_;  // by node and shard
   std::pair<std::size_t, std::size_t> stepping_;
+  WallMs wall_before_event_;
   std::int64_t widest_us_ = 0;  // of the bounds that any node has had for a clock
   std::vector<Range> ever_;     // ahead_ms, by node
   std::vector<bool> might_;     // be off, by node
