@@ -220,8 +220,13 @@ void Run::check_majority(std::uint32_t members, bool silent) {
     if (coordinators.empty() || !can_order(members, place)) continue;
     const std::size_t at = coordinators[rng_.below(coordinators.size())];
     const std::string value = announce(place.key, 100'000 + key, nullptr);
-    const std::uint64_t written =
-        cluster_.write(at, place, value, {Level::kQuorum, Durability::kDisk, kServeWithinMs, {}});
+    // This is the key's last write. With one wrong clock it may get a TTL too, which the end then meets.
+    const std::int64_t ttl_ms =
+        plan_.wrong_clock.has_value() ? ttl_for({.value = key}, place.key) : 0;
+    announce_ttl(place.key, value, ttl_ms);
+    const std::uint64_t written = cluster_.write(
+        at, place, value,
+        {Level::kQuorum, Durability::kDisk, kServeWithinMs, {}, Condition::kAlways, ttl_ms});
     if (history_.has_value() && history_->takes(name))
       history_->sent(written, cluster_.now(),
                      {Kind::kPut, 0, at, name, value, Level::kQuorum, Durability::kDisk, {}});
@@ -451,6 +456,13 @@ std::string Run::announce(const std::string& key, std::uint64_t number, const Cl
   return absl::StrCat(amount);
 }
 
+void Run::announce_ttl(const std::string& key, const std::string& value, std::int64_t ttl_ms) {
+  if (ttl_ms == 0) return;
+  oracle_.deleted(key);
+  watchers_.expires(key);
+  if (oracle_.true_time() != nullptr) oracle_.true_time()->sent(value, ttl_ms);
+}
+
 void Run::start(const Action& action) {
   if (!cluster_.is_up(action.node)) return;
   if (action.is_bank) {
@@ -543,11 +555,7 @@ std::uint64_t Run::write(const Action& action, const Place& place, Operation& op
   operation.must_be_refused =
       condition == Condition::kAbsent && !again && oracle_.exists_for_sure(operation.key);
   const std::int64_t ttl_ms = action.kind == Kind::kPut ? ttl_for(action, operation.key) : 0;
-  if (ttl_ms > 0) {
-    oracle_.deleted(operation.key);
-    watchers_.expires(operation.key);
-    if (oracle_.true_time() != nullptr) oracle_.true_time()->sent(operation.value, ttl_ms);
-  }
+  announce_ttl(operation.key, operation.value, ttl_ms);
   if (action.kind == Kind::kPut && !storage::policy_of(place.key).takes_numbers())
     oracle_.has_until(operation.value, after_ms(cluster_.now(), action.amount));
   const bool has_session = plan_.sessions && request == nullptr;

@@ -127,6 +127,8 @@ class Run final : private Observer {
 
   // Operations.
   std::string announce(const std::string& key, std::uint64_t number, const Clock* token);
+  // Tells the judges that the value is about to be put with this TTL, unless that is 0.
+  void announce_ttl(const std::string& key, const std::string& value, std::int64_t ttl_ms);
   void start(const Action& action);
   std::uint64_t write(const Action& action, const Place& place, Operation& operation);
   std::int64_t ttl_for(const Action& action, const std::string& key) const;
