@@ -55,6 +55,17 @@ WriteAnswer with_state(WriteAnswer answer, const KeyWrite& write) {
   return answer;
 }
 
+// True if every other replica has answered that it does not know the write's request. The attempt is
+// then the first one, although its client has not said so. LOCAL does not ask other regions.
+bool is_new_to_all(const PeerStates& peer_states, const Replica& here, const ClientWrite& write,
+                   const PreWriteQuery& query) {
+  // At the beginning of time no wait has run out, so only the answers can end the query.
+  const bool has_all_answers = query.verdict(here, Instant{}) == PreWriteQuery::Verdict::kWrite;
+  return has_all_answers && write.level != Level::kLocal &&
+         peer_states.count_reachable(write.partition) ==
+             peer_states.ring.replicas(write.partition).size();
+}
+
 }  // namespace
 
 Writes::Writes(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc, Router& router,
@@ -364,6 +375,9 @@ void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   std::optional<ClientWrite> again;
   write.after = std::max(write.after, query.latest());
   write.attempt = describe_attempt(peer_states_, write);
+  if (write.attempt.kind == Attempt::Kind::kRetry &&
+      is_new_to_all(peer_states_, it->second, write, query))
+    write.attempt.kind = Attempt::Kind::kFirst;
   if (write.attempt.is_described() && storage::policy_of(write.key).latest_wins()) {
     if (query.has_read_time())
       write.attempt.follows = std::max(write.after, Hlc{1});

@@ -133,9 +133,12 @@ Expiry Judge::expiry_of(const Cell& before, const Operation& write, const Answer
   const std::int64_t written_ms = answer.is_unknown ? INT64_MAX : answer.received_ms + late_ms;
   if (write.kept_expiry_ms != 0) {
     Expiry kept{0, written_ms};
+    // The other policies show only the last value, and so only its expiry.
+    const bool shows_all = write.policy() == "siblings" || write.policy() == "custom";
     for (const Stored& each : before.stored)
-      kept = {std::max(kept.earliest_ms, each.expiry.earliest_ms),
-              std::max(kept.latest_ms, each.expiry.latest_ms)};
+      if (shows_all || &each == &before.stored.back())
+        kept = {std::max(kept.earliest_ms, each.expiry.earliest_ms),
+                std::max(kept.latest_ms, each.expiry.latest_ms)};
     return kept;
   }
   const std::int64_t ttl_ms = write.ttl_ms > 0 ? write.ttl_ms : write.bucket.ttl_ms;

@@ -9,7 +9,6 @@ using sequential::Answer;
 using sequential::Operation;
 
 constexpr std::int64_t kTimeoutMs = 5'000;
-// Longer than timestamps can be ahead, so that they tell the order of two attempts that do not.
 constexpr std::int64_t kStalledTimeoutMs = 1'000;
 constexpr int kRetries = 4;
 constexpr std::int64_t kSyncedAfterMs = 200;
@@ -33,7 +32,11 @@ Answer RetryingClient::send(Operation operation) {
   Answer answer = is_lost || (has_failed(first) && may_retry) ? retry(operation, first) : first;
   answer.sent_ms = first.sent_ms;
   // A token from here on may name only one attempt of a request that was applied twice.
-  if (stall_.has_value() && stall_->abandoned > 0) answer.token.clear();
+  if (!stall_.has_value() || stall_->abandoned == 0) return answer;
+  answer.token.clear();
+  // An abandoned number outlasts a delete that a put has followed (docs/design/request-ids.md).
+  if (operation.policy() == "max" || operation.policy() == "min")
+    stall_->operations_left = std::min<std::int64_t>(stall_->operations_left, 1);
   return answer;
 }
 
@@ -42,7 +45,8 @@ std::pair<Answer, bool> RetryingClient::send_first(Operation& operation) {
                          operation.level != "all" &&
                          (operation.is_read() || !operation.request_id.empty());
   const auto stalled_timeout_ms = [&] {
-    return operation.is_first_attempt ? rng_.between(2, 6) * delay_ms_ : kStalledTimeoutMs;
+    // Without the flag, a quarter of the time must suffice to ask all replicas for the request.
+    return (operation.is_first_attempt ? rng_.between(2, 6) : 12) * delay_ms_;
   };
   // A stall has the most ways to do harm where timestamps decide.
   const bool is_by_time = operation.policy() == "lww";

@@ -228,6 +228,22 @@ TEST(Retries, WithoutTheFirstAttemptFlagCountOnceAfterAPowerLoss) {
   }
 }
 
+// The first node's clock is ahead, so the timestamps suggest the wrong order.
+TEST(Retries, CountOnceIfAllReplicasHadDeniedTheFirstAttempt) {
+  ThreeNodes nodes;
+  const WriteOptions options{.durability = Durability::kDisk, .timeout_ms = 20, .token = {}};
+  for (const std::size_t other : {kStalled, kSpare})
+    nodes.hold(kFast, other,
+               [](const Message& message) { return is_push(message) || is_anti_entropy(message); });
+  ASSERT_EQ(nodes.retry(kFast, "counter:k", "5", options), Outcome::kUnknown);
+  nodes.crash(kFast, Disk::kUnsyncedLost);
+  ASSERT_EQ(nodes.retry(kSpare, "counter:k", "5"), Outcome::kApplied);
+  ASSERT_TRUE(nodes.start(kFast));
+  ASSERT_FALSE(nodes.object(kFast, nodes.place("counter:k")).versions.empty());
+  nodes.meet();
+  EXPECT_EQ(nodes.get("counter:k", Level::kAll), Values{"5"});
+}
+
 // Nodes of earlier releases could not read a description, and would pick another attempt to undo.
 TEST(Retries, AreNotDescribedBeforeTheVote) {
   ClusterOptions options = with_format(kLatestFormat);
