@@ -273,6 +273,8 @@
   X(kGraceWithoutMajority, "an expired key is deleted after the grace, whoever has heard")      \
   X(kLatestTtlWins, "the later of two concurrent TTLs wins, not the longer")                    \
   X(kDeleteDropsTtl, "a write that is concurrent with a delete loses its TTL")                  \
+  X(kRecreationDropsTtl, "a write beside a delete loses its TTL if the key is created again")   \
+  X(kOldBarrierDropsTtl, "TTL records are collected as of a time that has long passed")         \
   X(kExpiredDataReturns, "a TTL revives what had expired before its key was created")           \
   X(kLateWriteExpires, "a write expires by a deadline that had passed before it")               \
   X(kExpiredUnheard, "a key that has expired is deleted though others may have given it time")  \

@@ -27,6 +27,8 @@ constexpr std::uint32_t kRequestsFormat = 3;
 constexpr std::uint32_t kScrubTtlsFormat = 4;
 // The first format whose request records describe the attempt that made them (node/storage/attempt.h).
 constexpr std::uint32_t kAttemptsFormat = 4;
+// The first format in which a Redis key that is created again keeps the deadline of its earlier life.
+constexpr std::uint32_t kEndedLivesFormat = 4;
 
 // Versions of generation g lie above g times this. So what a lost region has decided meanwhile
 // never looks later than the recovery that gave it up.

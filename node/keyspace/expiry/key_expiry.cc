@@ -211,8 +211,9 @@ absl::Status KeyExpiry::delete_records(Transaction& tx, HlcClock& hlc, const Exp
   // replica had all of these records by then, and no deadline has passed on any clock since.
   const std::int64_t next_ms = lifetime_at(ttls->records, deletion.at.ms).next_ms;
   const bool is_unchanged = next_ms == 0 || next_ms > hlc.latest_elsewhere(pass.now).wall_ms();
-  const bool is_current =
+  bool is_current =
       replica_.peers().empty() || (is_unchanged && deletion.records.covers(ttls->dots()));
+  if (KV_PLANTED(kOldBarrierDropsTtl)) is_current = true;
   Clock garbage;
   Clock expiries;
   std::vector<TtlRecord> rest;

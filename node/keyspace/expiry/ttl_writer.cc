@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/base/simulation.h"
+#include "node/ring/topology.h"
 
 namespace kv {
 namespace {
@@ -181,6 +182,8 @@ TtlRecord::Origins TtlWriter::origins_to_override() const {
 }
 
 std::optional<TtlRecord> TtlWriter::ended_life(Hlc created) const {
+  if (KV_PLANTED(kRecreationDropsTtl)) return std::nullopt;
+  if (view_.keyspace().replica().voted_format() < kEndedLivesFormat) return std::nullopt;
   if (is_alone_ || life_.deadline.ms == 0) return std::nullopt;
   const Hlc since = std::max(life_.since.value_or(life_.deadline.since), life_.horizon);
   const std::int64_t former_ms = longest_known_deadline(view_);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
@@ -10,19 +9,15 @@
 namespace kv {
 
 std::string encode_ttl_record(const TtlRecord& record) {
-  const bool is_ended = record.kind == TtlRecord::Kind::kEnded;
-  std::string text(1, static_cast<char>(is_ended ? TtlRecord::Kind::kCreated : record.kind));
-  // The last field tells a kEnded from a kCreated, so it must not be 0.
-  const Hlc since = is_ended ? record.end : record.since;
-  const Hlc end = is_ended ? std::max(record.since, Hlc{1}) : record.end;
-  absl::StrAppend(&text, " ", record.deadline_ms, " ", record.former_ms, " ", since.bits, " ",
-                  end.bits);
+  std::string text(1, static_cast<char>(record.kind));
+  absl::StrAppend(&text, " ", record.deadline_ms, " ", record.former_ms, " ", record.since.bits,
+                  " ", record.end.bits);
   for (const Hlc origin : record.overrides) absl::StrAppend(&text, " ", origin.bits);
   return text;
 }
 
 std::optional<TtlRecord> decode_ttl_record(std::string_view value) {
-  if (value.find_first_of("sdcx") != 0) return std::nullopt;
+  if (value.find_first_of("sdcxe") != 0) return std::nullopt;
   TtlRecord record{.kind = static_cast<TtlRecord::Kind>(value.front())};
   const char* next = value.data() + 1;
   const char* const end = value.data() + value.size();
@@ -41,10 +36,6 @@ std::optional<TtlRecord> decode_ttl_record(std::string_view value) {
       std::max(record.deadline_ms, record.former_ms) > kMaxExpiresMs ||
       std::max(record.since, record.end) >= kMaxHlc)
     return std::nullopt;
-  if (record.kind == TtlRecord::Kind::kCreated && record.end != Hlc{}) {
-    record.kind = TtlRecord::Kind::kEnded;
-    std::swap(record.since, record.end);
-  }
   return record;
 }
 

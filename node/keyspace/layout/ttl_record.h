@@ -4,9 +4,7 @@
 // a version of leaf `T`. Its value is text: the letter of the kind, then `deadline_ms`, `former_ms`,
 // `since`, `end` and the `overrides`, each after a space. Its Version::until says when garbage
 // collection looks at it.
-//
-// Version 0.4.0 does not know kEnded. So that it can read and collect such a record, it is encoded
-// as a kCreated whose `since` is the record's `end`, and whose `end` is the record's `since`.
+// Records of kind kEnded are written only from kEndedLivesFormat on.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // The TTLs of keys that two regions write concurrently.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <string>
@@ -367,13 +368,16 @@ TEST(MergedTtls, EarlierLivesAreBoundedAndGoIfNoWriteNeedsThem) {
   EXPECT_EQ(stored_records(), 1U);
 }
 
-TEST(MergedTtls, AnEarlierLifeIsStoredInAFormThatVersion040TakesForACreation) {
-  const TtlRecord ended{
-      .kind = TtlRecord::Kind::kEnded, .former_ms = 60, .since = Hlc{7}, .end = Hlc{9}};
-  EXPECT_EQ(encode_ttl_record(ended), "c 0 60 9 7");
-  EXPECT_EQ(decode_ttl_record("c 0 60 9 7").value().kind, TtlRecord::Kind::kEnded);
-  EXPECT_EQ(decode_ttl_record("c 0 60 9 7").value().end, ended.end);
-  EXPECT_EQ(decode_ttl_record("c 0 60 9 0").value().kind, TtlRecord::Kind::kCreated);
+TEST(MergedTtls, AnEarlierLifeIsRecordedOnlyAfterTheVote) {
+  for (const std::uint32_t format : {kEndedLivesFormat - 1, kEndedLivesFormat}) {
+    TtlRegions regions;
+    regions.use_format(format);
+    regions.play(regions.eu, "SADD k a; EXPIRE k 60; DEL k; SADD k b");
+    const auto is_ended_life = [](const Delta& delta) {
+      return layout::is_ttl(delta.key) && delta.version.value.value_or("").starts_with("e ");
+    };
+    EXPECT_EQ(std::ranges::any_of(regions.eu.deltas(), is_ended_life), format == kEndedLivesFormat);
+  }
 }
 
 TEST(MergedTtls, ADeleteDoesNotBringBackWhatAShortenedTtlHasEnded) {
