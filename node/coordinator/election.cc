@@ -151,10 +151,13 @@ bool Election::lacks_some(Partition partition, State& state) const {
   if (state.needs.empty()) return false;
   const auto here = replicas_.find(partition);
   std::erase_if(state.needs, [&](const auto& need) {
-    return here == replicas_.end() || !peer_states_.is_up(need.first) ||
-           !here->second.peers().contains(need.first) || here->second.clock().covers(need.second);
+    return here == replicas_.end() || !here->second.peers().contains(need.first) ||
+           here->second.clock().covers(need.second);
   });
-  return !state.needs.empty();
+  // A peer's message can arrive before this node learns that they are connected. So the writes that
+  // it has named are remembered, and awaited from then on.
+  return std::ranges::any_of(state.needs,
+                             [&](const auto& need) { return peer_states_.is_up(need.first); });
 }
 
 // ---- Other regions ------------------------------------------------------------------------------
@@ -616,6 +619,7 @@ void Election::on_peer_up(Step& step, NodeIndex peer) {
     if (state.primary != self()) continue;
     if (!state.is_asking) {
       say(step, {peer}, partition, election::Announcement{state.term});
+      if (state.needs.contains(peer)) asking_.insert(partition);  // It may have lost those writes.
       // If the answer says that the peer has disk space, this node hands over.
       if (is_low_on_disk_) say(step, {peer}, partition, election::Check{});
     } else if (peer_states_.ring.is_replica(partition, peer) && peer_states_.is_near(peer)) {
