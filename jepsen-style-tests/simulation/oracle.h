@@ -105,6 +105,10 @@ class Oracle {
   // Whether a read may show `dot` instead of a later write at `hlc`: every replica had lost the dot,
   // and the later write is gone (docs/promises.md, "Deletes against a disk that returns").
   bool may_have_returned(const std::string& storage_key, Dot dot, Hlc hlc) const;
+  bool has_ttl(Dot dot) const {
+    const auto written = writes_.find(dot);
+    return written != writes_.end() && written->second.expires.ms != 0;
+  }
   Hlc greatest() const;  // time of any write
 
   void note_walls();  // before and after every change of a wall clock
@@ -146,6 +150,12 @@ class Oracle {
   // A full transfer may store the versions of its sender's stable dots before they enter the clock.
   void on_page(Partition partition, const SyncPage& page) {
     if (page.full) deferrable_[partition].join(page.stable);
+  }
+  // True if the key's context at the node names the dot, as the last commit has left it.
+  bool is_in_context(std::size_t node, Partition partition, const std::string& key, Dot dot) {
+    const auto& contexts = mirror(node, partition).contexts;
+    const auto it = contexts.find(key);
+    return it != contexts.end() && it->second.contains(dot);
   }
   const Clock& deferrable(Partition partition) { return deferrable_[partition]; }
   void on_disk_changed(std::size_t node);

@@ -75,6 +75,7 @@ class Run final : private Observer {
     WallMs least_time;  // of the node that was asked
     Unfit unfit;        // when it was asked
     ClientSession::Before before;
+    bool is_clock_unchecked = false;  // The node had heard no peer's clock when it was asked.
   };
   struct Key {
     std::string name;
@@ -189,8 +190,9 @@ class Run final : private Observer {
           [&](Partition partition, Dot dot) {
             return oracle_.clock_of(node, partition).contains(dot);
           },
-          [&](Partition partition, Dot dot) {
-            return oracle_.deferrable(partition).contains(dot);
+          [&](Partition partition, Dot dot) { return oracle_.deferrable(partition).contains(dot); },
+          [&](Partition partition, const std::string& key, Dot dot) {
+            return oracle_.is_in_context(node, partition, key, dot);
           });
     if (plan_.upgrades) check_format(node, batch);
     const bool discards = oracle_.on_commit(node, batch);

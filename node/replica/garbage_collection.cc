@@ -1,6 +1,7 @@
 #include "node/replica/garbage_collection.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -137,10 +138,16 @@ Clock prunable(const Replica& replica) {
   return stable;
 }
 
-// Prunes the run's entries. It stops early when large values have used up `left`, or at a perishable
+// The log entries that one call of prune_log() has erased, and the objects of the perishable ones.
+struct PrunedEntries {
+  Clock dots;
+  std::map<std::string, Object> objects;
+};
+
+// Erases the run's entries. It stops early when large values have used up `left`, or at a perishable
 // entry whose object cannot be read. That entry stays, because nothing else names the version.
-absl::Status prune_run(Replica& replica, Transaction& tx, WallMs wall, Clock::Run run,
-                       std::size_t& left) {
+absl::Status prune_run(Replica& replica, Transaction& tx, Clock::Run run, std::size_t& left,
+                       PrunedEntries& pruned) {
   const auto values = replica.log().read(tx.batch, tx.view, run);
   if (!values.ok()) return replica.record_if_corrupt(values.status());
   Clock forgotten;
@@ -148,7 +155,7 @@ absl::Status prune_run(Replica& replica, Transaction& tx, WallMs wall, Clock::Ru
   const auto forget = [&](const Clock& dots) {
     spend_budget(left, dots.count());
     forgotten.join(dots);
-    replica.mark_pruned(dots, /*is_cut=*/false);
+    pruned.dots.join(dots);
     KV_MARK(kLogPruned);
   };
   if (KV_PLANTED(kPrunedThoughUnread)) forget(dots_of_run(run));
@@ -159,20 +166,15 @@ absl::Status prune_run(Replica& replica, Transaction& tx, WallMs wall, Clock::Ru
     if (!object.ok()) return object.status();
     forget(dots_of_run({run.actor, run.first, dot.counter}));
     run.first = dot.counter + 1;
-    // Expiring a strict key takes a round of votes, so it is left to drop_due(), which is throttled.
-    if (const auto& all = object->versions;
-        all.size() == 1 && all.front().lineage && is_expired(all.front(), wall))
-      replica.due_index().add(tx.batch, key, all.front().expires);
-    else
-      drop_perished(replica, tx, wall, key, *object);
+    pruned.objects.try_emplace(key, *std::move(object));
   }
   if (run.first <= run.last) forget(dots_of_run(run));
   return absl::OkStatus();
 }
 
-// Cuts the run's entries, and returns how many. It stops early when large values have used up `left`.
-absl::StatusOr<std::uint64_t> cut_run(Replica& replica, Transaction& tx, Clock::Run run,
-                                      std::size_t& left) {
+// Erases the run's entries, and returns their dots. It stops early when large values have used up `left`.
+absl::StatusOr<Clock> cut_run(Replica& replica, Transaction& tx, Clock::Run run,
+                              std::size_t& left) {
   const auto values = replica.log().read(tx.batch, tx.view, run);
   if (!values.ok()) return replica.record_if_corrupt(values.status());
   Clock kept;
@@ -188,14 +190,32 @@ absl::StatusOr<std::uint64_t> cut_run(Replica& replica, Transaction& tx, Clock::
   }
   if (KV_PLANTED(kCutForgetsPerishable)) kept = Clock{};
   if (!kept.empty()) KV_MARK(kLogCutAroundMarker);
-  const Clock cut = dots_of_run(run);
+  Clock cut = dots_of_run(run);
   replica.log().forget(tx.batch, *values, cut, kept);
   KV_MARK(kLogCut);
+  spend_budget(left, cut.count());
+  return cut;
+}
+
+// Cuts the oldest entries of each actor among `dots`, up to `most` in all. The replica is told once,
+// because that takes time in proportion to the gaps in its clocks.
+absl::Status cut_oldest(Replica& replica, Transaction& tx, const Clock& dots, std::uint64_t most,
+                        std::size_t& left) {
+  Clock all;
+  absl::Status status;
+  for (Clock::Run run : dots.runs()) {
+    if (left == 0 || most == 0) break;
+    run.last = std::min(run.last, run.first + std::min<std::uint64_t>(left, most) - 1);
+    const auto cut = cut_run(replica, tx, run, left);
+    status = cut.status();
+    if (!status.ok()) break;
+    all.join(*cut);
+    most -= cut->count();
+  }
   bool is_cut = true;
   if (KV_PLANTED(kCutCountsAsPruned)) is_cut = false;
-  replica.mark_pruned(cut, is_cut);
-  spend_budget(left, cut.count());
-  return cut.count();
+  if (!all.empty()) replica.mark_pruned(all, is_cut);
+  return status;
 }
 
 // Issues a delete of every known version that the object does not hold.
@@ -275,13 +295,24 @@ absl::StatusOr<std::size_t> prune_log(Replica& replica, Transaction& tx, WallMs 
   replica.settle_peers();
   const Clock stable = prunable(replica);
   std::size_t left = limit;
-  // Closing a gap in pruned() moves all later runs, so the last gaps are closed first.
-  for (auto it = stable.runs().rbegin(); it != stable.runs().rend() && left > 0; ++it) {
-    Clock::Run run = *it;
+  PrunedEntries pruned;
+  absl::Status status;
+  for (Clock::Run run : stable.runs()) {
+    if (left == 0 || !status.ok()) break;
     run.last = std::min(run.last, run.first + left - 1);
-    if (const absl::Status status = prune_run(replica, tx, wall, run, left); !status.ok())
-      return status;
+    status = prune_run(replica, tx, run, left, pruned);
   }
+  // The replica is told once, because that takes time in proportion to the gaps in its clocks.
+  if (!pruned.dots.empty()) replica.mark_pruned(pruned.dots, /*is_cut=*/false);
+  for (const auto& [key, object] : pruned.objects) {
+    // Expiring a strict key takes a round of votes, so it is left to drop_due(), which is throttled.
+    if (const auto& all = object.versions;
+        all.size() == 1 && all.front().lineage && is_expired(all.front(), wall))
+      replica.due_index().add(tx.batch, key, all.front().expires);
+    else
+      drop_perished(replica, tx, wall, key, object);
+  }
+  if (!status.ok()) return status;
   return limit - left;
 }
 
@@ -316,15 +347,9 @@ absl::StatusOr<std::size_t> cut_log(Replica& replica, Transaction& tx, const std
     Clock useless = logged;
     for (auto kept = given_up + 1; kept != peers.end(); ++kept)
       useless = useless.minus(kept->lacks);
-    std::uint64_t excess = entries - bound;
-    for (Clock::Run run : useless.runs()) {
-      if (left == 0 || excess == 0) break;
-      run.last = std::min(run.last, run.first + std::min<std::uint64_t>(left, excess) - 1);
-      const auto cut = cut_run(replica, tx, run, left);
-      if (!cut.ok()) return cut.status();
-      excess -= *cut;
-      if (given_up->is_up) KV_MARK(kLogCutUnderPresent);
-    }
+    if (given_up->is_up && !useless.empty()) KV_MARK(kLogCutUnderPresent);
+    const absl::Status status = cut_oldest(replica, tx, useless, entries - bound, left);
+    if (!status.ok()) return status;
     logged = replica.logged();
     entries = logged.count();
   }

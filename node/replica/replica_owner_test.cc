@@ -74,7 +74,7 @@ TEST_F(ReplicaOwnerTest, EveryKindOfChangeIsObservedOnce) {
   owned_.repair_from(peer_);
   paged.version.value = "mended";
   owned_.change(
-      [&](Transaction& tx) { EXPECT_TRUE(owned_->mend(tx, paged.key, {paged.version}).ok()); });
+      [&](Transaction& tx) { EXPECT_TRUE(owned_->mend(tx, paged.key, {paged.version}, {}).ok()); });
   owned_.erase("k");
   owned_->note_durable(owned_->clock());
   owned_->note_peer(peer_.index(), owned_->clock(), owned_->clock());

@@ -50,9 +50,11 @@ void Watchers::violate(Check check, std::size_t node, const std::string& text) {
 
 // What has a log entry of its own is told of by that name. A lone replica logs nothing; what its watcher is shown is compared
 // with what it holds all the same.
-void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch,
-                         absl::FunctionRef<bool(Partition, Dot)> was_known,
-                         absl::FunctionRef<bool(Partition, Dot)> is_deferrable) {
+void Watchers::on_commit(
+    std::size_t node, const storage::WriteBatch& batch,
+    absl::FunctionRef<bool(Partition, Dot)> was_known,
+    absl::FunctionRef<bool(Partition, Dot)> is_deferrable,
+    absl::FunctionRef<bool(Partition, const std::string&, Dot)> was_in_context) {
   if (watchers_.empty() || !watchers_[node].token.has_value()) return;
   std::map<std::pair<Partition, std::string>, Clock> dots;
   const std::string hidden = storage::partition_prefix(cluster_.ring().catalog());
@@ -66,6 +68,18 @@ void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch,
         if (!was_known(partition, dot)) dots[{partition, name}].add(dot);
     }
     // A deferrable dot is announced with its version, whether or not it gets a log entry later.
+    if (key.first == storage::Family::kObjects && value.has_value() &&
+        !key.second.starts_with(hidden)) {
+      const Partition partition = partition_at_start(key.second);
+      const std::string name(key.second.substr(hidden.size()));
+      if (!is_redis_key(name))
+        for_each_dot(dots_of(storage::decode_object(*value).value()), [&](Dot dot) {
+          if (is_deferrable(partition, dot) && !was_known(partition, dot) &&
+              !was_in_context(partition, name, dot))
+            dots[{partition, name}].add(dot);
+        });
+    }
+    // It may also be announced if the batch does not show the version: it lost, or was replaced at once.
     if (change.announced.has_value() && !key.second.starts_with(hidden))
       for_each_dot(*change.announced, [&](Dot dot) {
         const Partition partition = partition_at_start(key.second);

@@ -31,9 +31,11 @@ class Watchers {
 
   // `was_known`: before it. What is left of a value of the log is written again.
   // `is_deferrable`: a full transfer may store the dot's version without a log entry.
+  // `was_in_context`: the key's context named the dot before, so its version is not new.
   void on_commit(std::size_t node, const storage::WriteBatch& batch,
                  absl::FunctionRef<bool(Partition, Dot)> was_known,
-                 absl::FunctionRef<bool(Partition, Dot)> is_deferrable);
+                 absl::FunctionRef<bool(Partition, Dot)> is_deferrable,
+                 absl::FunctionRef<bool(Partition, const std::string&, Dot)> was_in_context);
 
   // The node's disk went back and nothing on it tells: nobody can tell its watchers, either.
   void start_anew(std::size_t node);

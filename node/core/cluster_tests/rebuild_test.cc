@@ -102,7 +102,7 @@ class LinearWork : public Rebuild, public testing::WithParamInterface<Data> {
   // Each object is stored twice: with the sender's clock as its context, and then without it.
   static void expect_linear(const Work& work) {
     const auto [keys, value_bytes] = GetParam();
-    constexpr std::size_t kOverheadBytes = 100;
+    constexpr std::size_t kOverheadBytes = 200;  // The key, its index and log entries, and clocks.
     EXPECT_GE(work.objects_received, keys);
     EXPECT_LE(work.objects_received, keys * 11 / 10);
     EXPECT_LE(work.objects_stored, 2 * keys);
@@ -137,6 +137,21 @@ TEST_P(LinearWork, AfterAnOutage) {
   for (const std::size_t source : {0, 1}) delay_pages(source, 20);
   cluster_->heal_all();
   expect_linear(settle());
+}
+
+// The missed dots are not stable, so they enter the clock and the log one by one, in key order.
+TEST_P(LinearWork, AfterAnOutageThatOutlastedTheLog) {
+  const auto [keys, value_bytes] = GetParam();
+  options_.core.max_log_entries = keys / 10;
+  start(options_);
+  go_away();
+  fill(keys, value_bytes);
+  cluster_->run_for(2000);
+  for (const std::size_t source : {0, 1}) delay_pages(source, 20);
+  cluster_->heal_all();
+  const Work work = settle();
+  EXPECT_GT(cluster_->status(kTarget).anti_entropy.full_transfers, 0U);
+  expect_linear(work);
 }
 
 TEST_P(LinearWork, WhenAPartitionMoves) {

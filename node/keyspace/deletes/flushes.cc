@@ -142,9 +142,11 @@ absl::Status Flushes::sweep_all(Transaction& tx, HlcClock& hlc, const Clock& sta
   std::size_t sweeps = 0;
   for (const auto& [prefix, flush] : by_prefix_) sweeps += flush.is_swept ? 0 : 1;
   const std::size_t share = std::max<std::size_t>(budget / std::max<std::size_t>(sweeps, 1), 1);
+  std::size_t for_bytes = budget;
   for (auto& [prefix, flush] : by_prefix_) {
-    const ByteCharge charge(replica_, budget);
-    std::size_t unused = share;
+    const ByteCharge charge(replica_, for_bytes);
+    // Once large values have used up the turn, each further sweep takes a single leaf.
+    std::size_t unused = for_bytes == 0 ? 1 : share;
     if (const absl::Status status = sweep(tx, hlc, flush, prefix, unused); !status.ok())
       return status;
     spend_budget(budget, unused == 0 ? budget : share - unused);
@@ -154,6 +156,7 @@ absl::Status Flushes::sweep_all(Transaction& tx, HlcClock& hlc, const Clock& sta
       flush.progress.final_clock = replica_.clock();
     if (flush.progress.is_stable(stable)) finished.push_back(flush.lazy_delete.storage_key);
   }
+  budget = std::min(budget, for_bytes);
   return absl::OkStatus();
 }
 
