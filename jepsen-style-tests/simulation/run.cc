@@ -488,6 +488,8 @@ void Run::start(const Action& action) {
   operation.deadline = after_ms(cluster_.now(), action.amount);
   operation.incarnation = cluster_.incarnation(action.node);
   operation.least_time = oracle_.least_time_at(action.node);
+  const std::size_t shard = place.partition.value % cluster_.shards(action.node);
+  operation.is_clock_unchecked = cluster_.time_at(action.node, shard).doubt.is_unchecked;
   operation.unfit = unfit(operation.partition);
   const bool writes = action.kind == Kind::kPut || action.kind == Kind::kDelete;
   // A node that has heard no other clock can only answer reads by its own.
@@ -725,7 +727,10 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
                                                reach_of(operation.action), item.token.context);
   const Check regular =
       operation.action.level == Level::kLocal ? Check::kLocalRead : Check::kRegularRead;
-  if (missed.has_value()) {
+  // Such a node leaves expired values out of the token, so that a write with it cannot erase live ones.
+  const bool is_left_out =
+      operation.is_clock_unchecked && missed.has_value() && oracle_.has_ttl(*missed);
+  if (missed.has_value() && !is_left_out) {
     std::string who;
     for (std::size_t node = 0; node < cluster_.size(); ++node)
       if (cluster_.replica(node, operation.partition).clock.contains(*missed))

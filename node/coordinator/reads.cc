@@ -733,7 +733,14 @@ void Reads::finish(Step& step, Iterator it) {
                       joined);
     if (pending.session.has_value())
       reply.session = needs_after_read(*pending.session, objects, joined, policy);
+    // A write with the token must not replace values that only an unchecked clock has hidden.
+    Clock hidden;
+    if (step.tx.doubt.is_unchecked)
+      for (const Version& version : joined.object.versions)
+        if (is_expired(version, step.tx.wall) && !is_emptied(version)) hidden.add(version.dot);
     reply.items.push_back(to_read_item(pending.key, std::move(joined), policy, step.tx.earliest()));
+    Clock& seen = reply.items.back().token.context;
+    if (!hidden.empty()) seen = seen.minus(hidden);
   }
   step.effects.replies.push_back(std::move(reply));
   forget(it);

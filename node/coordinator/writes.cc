@@ -31,11 +31,7 @@ absl::Status check_counter_delete(const Replica& replica, const storage::View& v
 
 // True if the write is decided by a value of which only this node's clock says that it has expired.
 bool turns_on_expiry(const Replica& replica, const Transaction& tx, const KeyWrite& write) {
-  const Policy& policy = storage::policy_of(write.key);
-  // The token of a read also covers the siblings that the read has hidden.
-  const bool replaces_hidden =
-      write.token.has_value() && (policy.keeps_each() || policy.name() == "custom");
-  if (write.condition == Condition::kAlways && !policy.first_wins() && !replaces_hidden)
+  if (write.condition == Condition::kAlways && !storage::policy_of(write.key).first_wins())
     return false;
   const auto object = replica.read(tx.view, write.key);
   return object.ok() && std::ranges::any_of(object->versions, [&](const Version& version) {
@@ -339,7 +335,9 @@ void Writes::await_installation(Step& step, Task write) {
 bool Writes::await_clocks(Step& step, Task& write) {
   const bool has_peer = !peer_states_.connected_peers().empty();
   const bool starts_ttl = write.ttl_ms > 0 && write.expires_ms == 0;
-  if (!(has_peer && starts_ttl) && !turns_on_expiry(replicas_.at(write.partition), step.tx, write))
+  const bool may_be_alone = write.level == Level::kOne || write.level == Level::kLocal;
+  if (!(starts_ttl && (has_peer || !may_be_alone)) &&
+      !turns_on_expiry(replicas_.at(write.partition), step.tx, write))
     return false;
   KV_MARK(kWriteAwaitsClocks);
   const std::string why = absl::StrCat(

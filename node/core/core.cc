@@ -274,7 +274,7 @@ void Core::handle(Step& step, PeerDown& event) {
 }
 
 void Core::handle(Step& step, WallHeard& event) {
-  peer_states_.clocks.hear(event.peer, event.wall, step.now);
+  peer_states_.clocks.hear(event.peer, event.wall, step.now, event.correction_ms);
   log_clock_skew(step);
 }
 

@@ -120,7 +120,7 @@ class Core {
   std::uint64_t expired_keys() const { return local_.keyspace_events().expired_keys; }
 
  private:
-  // kCorrected: only remembered clocks outvote this node's, so it still orders writes.
+  // kCorrected: the node is isolated and only remembered clocks outvote its own, so it still orders writes.
   enum class Skew : std::uint8_t { kNone, kCorrected, kOff };
 
   // Connects the timelines to the components that a change of timeline affects.

@@ -33,6 +33,7 @@ struct PeerDown {
 struct WallHeard {
   NodeIndex peer;
   WallBounds wall;
+  std::int64_t correction_ms = 0;  // What the peer adds to its clock, if it knows that to be wrong.
 };
 
 struct DiskSpaceChanged {

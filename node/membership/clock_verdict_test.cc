@@ -129,6 +129,16 @@ TEST_F(NodeTime, OfTwoClocksThatDisagreeNeitherShortensATtl) {
   }
 }
 
+TEST_F(NodeTime, APeerThatKnowsItsClockToBeWrongCausesNoDoubt) {
+  const std::int64_t us = (kStartMs + kEightHoursMs) * 1000;
+  guard_.hear(NodeIndex{1}, {us, us + 999}, now(), -kEightHoursMs);
+  EXPECT_FALSE(corrected().doubt.any());
+  EXPECT_TRUE(guard_.seems_off(NodeIndex{1}, now()));
+  guard_.hear(NodeIndex{2}, {us, us + 999}, now(), -kEightHoursMs);
+  EXPECT_EQ(error_ms(), kEightHoursMs)
+      << "corrections have no vote, so a cluster's time can be set";
+}
+
 TEST_F(NodeTime, ANodeThatHasHeardNobodyConfirmsNothingUnlessItIsAlone) {
   EXPECT_TRUE(corrected().doubt.is_unchecked);
   EXPECT_EQ(confirmed_ms(), 0);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "node/base/hlc.h"
 #include "node/base/simulation.h"
 
 namespace kv {
@@ -36,14 +37,18 @@ std::int64_t own_skew(std::vector<std::int64_t> offsets) {
   return median == INT64_MIN ? INT64_MAX : -median;
 }
 
-void SkewGuard::hear(NodeIndex peer, const WallBounds& wall, Now now) {
-  const std::optional<WallBounds> before = heard(peer);
-  heard_.insert_or_assign(peer, Reading{wall, now.mono});
+void SkewGuard::hear(NodeIndex peer, const WallBounds& wall, Now now, std::int64_t correction_ms) {
+  const std::int64_t most_ms = kMaxHlc.wall_ms();
+  const Reading reading{wall, now.mono, std::clamp(correction_ms, -most_ms, most_ms) * 1000};
+  const auto before = heard_.find(peer);
+  // Most heartbeats only refine a known clock, and that can wait for the periodic review.
+  const bool is_news = before == heard_.end() || gap_us(before->second.wall, wall) > 0 ||
+                       before->second.correction_us != reading.correction_us;
+  heard_.insert_or_assign(peer, reading);
   lost_.erase(peer);
   settle(now);
   if (!hears_enough()) forget_refuted(wall, now);
-  // Most heartbeats only refine a known clock, and that can wait for the periodic review.
-  if (!before.has_value() || gap_us(*before, wall) > 0) review(now);
+  if (is_news) review(now);
 }
 
 void SkewGuard::lose(NodeIndex peer, Now now) {
@@ -84,6 +89,13 @@ void SkewGuard::review(Now now) {
       const std::int64_t drift_us = elapsed_us(reading.at, now.mono) / kDriftDivisor;
       clocks.push_back({reading.wall.low_us - drift_us, reading.wall.high_us + drift_us});
     }
+  // Of two clocks that disagree, the peer's is the wrong one if the peer says so.
+  if (clocks.size() == 1 && gap_us(clocks.front(), own_wall(now)) > limit_us_) {
+    const std::int64_t correction_us =
+        (heard_.empty() ? lost_ : heard_).begin()->second.correction_us;
+    clocks.front() = {clocks.front().low_us + correction_us,
+                      clocks.front().high_us + correction_us};
+  }
   if (!clocks.empty())
     verdict_ = ClockVerdict::by(clocks, limit_us_);
   else
@@ -94,7 +106,7 @@ WallMs SkewGuard::confirmed(Now now) const {
   if (heard_.empty()) return has_peers_ ? WallMs{} : now.wall;
   std::vector<std::int64_t> shown_us;
   for (const auto& [peer, reading] : heard_)
-    shown_us.push_back(reading.wall.low_us +
+    shown_us.push_back(reading.corrected().low_us +
                        std::min(now.mono, after_ms(reading.at, kConfirmsForMs)).us);
   // This node and the later half of its peers are a majority.
   const auto nth = shown_us.begin() + static_cast<std::ptrdiff_t>(shown_us.size() / 2);
@@ -141,6 +153,8 @@ bool SkewGuard::is_off(Now now) const {
   if (heard_.empty() && !condemned_by_us_.has_value()) return false;
   const WallBounds own = own_wall(now);
   if (is_outvoted(own, nullptr, nullptr)) return true;
+  // The one connected peer hears of the correction, and avoids this node from then on.
+  if (heard_.size() == 1 && verdict_.correct(now).now.wall != now.machine) return true;
   if (!condemned_by_us_.has_value() || is_cleared(now)) return false;
   if (!hears_enough()) KV_MARK(kSkewRemembered);
   return !has_come_back(own);
@@ -150,12 +164,12 @@ bool SkewGuard::seems_off(NodeIndex peer, Now now) const {
   const auto found = heard_.find(peer);
   if (found == heard_.end()) return false;
   const WallBounds own = own_wall(now);
-  return is_outvoted(found->second.wall, &peer, &own);
+  return found->second.correction_us != 0 || is_outvoted(found->second.wall, &peer, &own);
 }
 
 std::optional<WallBounds> SkewGuard::heard(NodeIndex peer) const {
   const auto found = heard_.find(peer);
-  return found == heard_.end() ? std::nullopt : std::optional(found->second.wall);
+  return found == heard_.end() ? std::nullopt : std::optional(found->second.corrected());
 }
 
 WallMs SkewGuard::wall_at(NodeIndex peer, Instant when, Now now) const {

@@ -29,7 +29,9 @@ class SkewGuard {
  public:
   explicit SkewGuard(std::int64_t limit_ms) : limit_us_(limit_ms * 1000) {}
 
-  void hear(NodeIndex peer, const WallBounds& wall, Now now);
+  // `correction_ms` is what the peer adds to its clock because others have outvoted it. Only the
+  // uncorrected clock has a vote, or corrections would feed back.
+  void hear(NodeIndex peer, const WallBounds& wall, Now now, std::int64_t correction_ms = 0);
   void lose(NodeIndex peer, Now now);  // it is not heard any more
   // There are too few nodes for a majority now, which alone could say that the clock is well again.
   void acquit() { condemned_by_us_.reset(); }
@@ -49,10 +51,11 @@ class SkewGuard {
   // Whether this node's clock is too far off to order writes.
   bool is_off(Now now) const;
 
-  // Whether, as far as can be told from here, a peer's is. False for one that is not heard.
+  // Whether a peer's is, as far as can be told from here or as it says itself. False for one that is not heard.
   bool seems_off(NodeIndex peer, Now now) const;
 
-  std::optional<WallBounds> heard(NodeIndex peer) const;  // none: it is not
+  // Returns the time that a connected peer acts on, or nullopt if it is not heard.
+  std::optional<WallBounds> heard(NodeIndex peer) const;
 
   // What the peer's clock will show at that moment: a little less, or, while it is not heard, up to the limit more or less.
   WallMs wall_at(NodeIndex peer, Instant when, Now now) const;
@@ -67,6 +70,11 @@ class SkewGuard {
   struct Reading {
     WallBounds wall;
     Instant at;  // When the last heartbeat came.
+    std::int64_t correction_us = 0;
+
+    WallBounds corrected() const {
+      return {wall.low_us + correction_us, wall.high_us + correction_us};
+    }
   };
 
   bool hears_enough() const { return heard_.size() >= 2; }

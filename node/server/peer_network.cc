@@ -79,8 +79,8 @@ PeerLinks::Handlers PeerNetwork::link_handlers(const std::function<void()>& on_c
     changes_client_.disconnect(ring().node_id(peer));
     on_change();
   };
-  handlers.on_wall = [this](NodeIndex peer, const WallBounds& wall) {
-    for (const auto& shard : shards_.all()) shard->post(WallHeard{peer, wall});
+  handlers.on_wall = [this](NodeIndex peer, const WallBounds& wall, std::int64_t correction_ms) {
+    for (const auto& shard : shards_.all()) shard->post(WallHeard{peer, wall, correction_ms});
   };
   handlers.on_hello = [this](const PeerIdentity& peer) { handle_hello(peer); };
   return handlers;

@@ -58,7 +58,9 @@ std::string hello_frame(const PeerIdentity& self) {
 std::string heartbeat_frame(std::uint64_t sent_us) {
   v1::PeerFrame control;
   control.mutable_heartbeat()->set_sent_us(sent_us);
-  control.mutable_heartbeat()->set_wall_ms(machine_wall().ms);
+  const Now now = corrected_now().now;
+  control.mutable_heartbeat()->set_wall_ms(now.machine.ms);
+  control.mutable_heartbeat()->set_correction_ms(now.wall.ms - now.machine.ms);
   return frame_of(control);
 }
 
@@ -88,7 +90,8 @@ std::optional<PeerControl> decode_control(std::string_view bytes) {
   PeerControl control;
   if (frame.has_hello()) control.hello = identity_of(frame.hello());
   if (frame.has_heartbeat())
-    control.heartbeat = {frame.heartbeat().sent_us(), WallMs{frame.heartbeat().wall_ms()}};
+    control.heartbeat = {frame.heartbeat().sent_us(), WallMs{frame.heartbeat().wall_ms()},
+                         frame.heartbeat().correction_ms()};
   control.refused = frame.refused();
   if (!frame.compressed().empty()) control.compressed = std::move(*frame.mutable_compressed());
   return control;

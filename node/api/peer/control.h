@@ -14,6 +14,7 @@ struct PeerControl {
   struct Heartbeat {
     std::uint64_t sent_us = 0;
     WallMs wall;
+    std::int64_t correction_ms = 0;
   };
   std::optional<Heartbeat> heartbeat{};
   std::string refused{};     // the reason; empty: it is not

@@ -22,7 +22,7 @@ absl::StatusOr<PeerIdentity> ask_who_is_there(const std::string& address, const 
   PeerLink::Handlers handlers;
   handlers.on_hello = [&](const PeerIdentity& peer) { found = peer; };
   handlers.on_accepted = [&] { link->close(); };
-  handlers.on_heartbeat = [](std::uint64_t, WallMs) {};
+  handlers.on_heartbeat = [](std::uint64_t, WallMs, std::int64_t) {};
   handlers.on_older = [&] { is_older = true; };
   handlers.on_closed = [&](const std::string& reason) {
     why = reason;

@@ -149,7 +149,8 @@ class TcpLink final : public PeerLink, public std::enable_shared_from_this<TcpLi
       if (!std::exchange(is_accepted_, true)) handlers_.on_accepted();
     }
     if (control->heartbeat.has_value() && is_accepted_)
-      handlers_.on_heartbeat(control->heartbeat->sent_us, control->heartbeat->wall);
+      handlers_.on_heartbeat(control->heartbeat->sent_us, control->heartbeat->wall,
+                             control->heartbeat->correction_ms);
   }
 
   void give_up(std::string why) {

@@ -63,7 +63,8 @@ class PeerLink {
  public:
   struct Handlers {
     std::function<void()> on_accepted;
-    std::function<void(std::uint64_t echoed_sent_us, WallMs peer_wall)> on_heartbeat;
+    std::function<void(std::uint64_t echoed_sent_us, WallMs peer_wall, std::int64_t correction_ms)>
+        on_heartbeat;
     std::function<void(std::string reason)> on_closed;
     std::function<void()> on_older = [] {};  // the peer speaks gRPC only; on_closed follows
     // Who answers, before on_accepted, or before on_closed if this node is not let in.

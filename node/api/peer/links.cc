@@ -189,11 +189,12 @@ void PeerLinks::Impl::open(Peer& peer) {
         act(peer, peer.liveness.on_connected(monotonic_now(), number));
     });
   };
-  callbacks.on_heartbeat = [this, &peer, number](std::uint64_t sent_us, WallMs peer_wall) {
-    asio::post(io, [this, &peer, number, sent_us, peer_wall, at = monotonic_now()] {
+  callbacks.on_heartbeat = [this, &peer, number](std::uint64_t sent_us, WallMs peer_wall,
+                                                 std::int64_t correction_ms) {
+    asio::post(io, [this, &peer, number, sent_us, peer_wall, correction_ms, at = monotonic_now()] {
       act(peer, peer.liveness.on_heartbeat_reply(at, number, sent_us, peer_wall));
       const std::optional<WallBounds> wall = peer.liveness.wall();
-      if (wall.has_value() && handlers.on_wall) handlers.on_wall(peer.node, *wall);
+      if (wall.has_value() && handlers.on_wall) handlers.on_wall(peer.node, *wall, correction_ms);
     });
   };
   callbacks.on_closed = [this, &peer, number](const std::string& reason) {

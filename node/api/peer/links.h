@@ -37,8 +37,8 @@ class PeerLinks {
   struct Handlers {
     std::function<void(NodeIndex)> on_up;    // messages reach the peer from now on
     std::function<void(NodeIndex)> on_down;  // what was on its way may be lost
-    // An answer told its wall clock; may be empty.
-    std::function<void(NodeIndex, const WallBounds&)> on_wall = {};
+    // An answer told its wall clock, and what the peer adds to it. May be empty.
+    std::function<void(NodeIndex, const WallBounds&, std::int64_t correction_ms)> on_wall = {};
     std::function<void(const PeerIdentity&)> on_hello = [](const PeerIdentity&) {};
   };
   using AddressOf = std::function<std::string(const std::string& id)>;

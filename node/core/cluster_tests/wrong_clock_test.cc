@@ -101,14 +101,12 @@ TEST_F(WrongClock, ANodeThatStartsAloneWithAFastClockDestroysNothing) {
   const WriteResult unsure = put(0, "register:k", "other", 0, Level::kOne, Condition::kAbsent);
   EXPECT_EQ(unsure.code, absl::StatusCode::kUnavailable) << unsure.message;
   const Token token = cluster_.read_now(0, "siblings:k", Level::kOne).items.at(0).token;
-  EXPECT_EQ(
-      cluster_.write_now(0, "siblings:k", "merged", {.level = Level::kOne, .token = token}).code,
-      absl::StatusCode::kUnavailable);
   cluster_.heal_all();
   cluster_.run_for(2'000);
   EXPECT_EQ(get(0, "k"), "live ");
   EXPECT_EQ(get(0, "register:k"), "live ");
-  EXPECT_EQ(get(0, "siblings:k"), "live more ");
+  cluster_.write_now(0, "siblings:k", "merged", {.token = token});
+  EXPECT_EQ(get(0, "siblings:k"), "live merged ") << "the token covers only what its read showed";
   EXPECT_EQ(cluster_.status(0).scrub.different, 0U);
 }
 
@@ -147,6 +145,24 @@ TEST_F(WrongClock, RedisKeysOutliveAWrongClockWhileOnlyOnePeerIsKnown) {
       EXPECT_EQ(
           cluster_.command_now(2, {"GET", absl::StrCat(error_ms, "/", key)}, Level::kAll).text,
           "v");
+}
+
+TEST_F(WrongClock, ARestartedNodeBelievesThePeerThatKnowsItsClockToBeWrong) {
+  cluster_.set_wall_offset(0, kErrorMs);
+  cluster_.run_for(1'000);
+  cluster_.crash(2, sim::Disk::kKept);
+  cluster_.crash(1, sim::Disk::kKept);
+  ASSERT_TRUE(cluster_.start(1));
+  cluster_.run_for(3'000);
+  for (const char* key : {"k", "register:k", "strict:k"})
+    ASSERT_EQ(put(1, key, "brief", 2'000, Level::kQuorum).outcome, Outcome::kApplied) << key;
+  for (int key = 0; key < 8; ++key)  // Each node would be the primary of some.
+    ASSERT_FALSE(cluster_.command_now(1, {"SET", absl::StrCat(key), "v", "EX", "2"}).is_error());
+  cluster_.run_for(3'000);
+  for (const char* key : {"k", "register:k", "strict:k"})
+    EXPECT_EQ(get(1, key, Level::kQuorum), "") << key;
+  for (int key = 0; key < 8; ++key)
+    EXPECT_EQ(cluster_.command_now(1, {"EXISTS", absl::StrCat(key)}).number, 0);
 }
 
 TEST_F(WrongClock, AJumpForgetsNoRequestIds) {
@@ -199,6 +215,10 @@ TEST_F(WrongClockAtSoleReplica, ErasesOnlyWhileAPeerConfirmsTheTime) {
   EXPECT_GT(cluster_.expired(0), 0U) << "kept, though hidden";
   restart_alone(kErrorMs);
   cluster_.run_for(5'000);
+  for (int i = 0; i < kKeysOfEachKind; ++i)
+    EXPECT_EQ(put(0, absl::StrCat("long", i), "other", kHourMs, Level::kQuorum).outcome,
+              Outcome::kNotApplied)
+        << "above ONE, no TTL starts by an unchecked clock";
   cluster_.heal_all();
   cluster_.run_for(35'000);
   cluster_.set_wall_offset(0, 0);

@@ -471,7 +471,7 @@ class Cluster {
   void beat(std::size_t node);
   bool is_near(std::size_t node, std::size_t peer);
   void ask_wall(std::size_t node, std::size_t peer);
-  void heard_wall(std::size_t node, std::size_t peer, Instant sent, WallMs wall);
+  void heard_wall(std::size_t node, std::size_t peer, Instant sent, Now time);
   template <typename Then>
   void carry_heartbeat(std::size_t from, std::size_t to, std::uint64_t connection, Then then);
   void tell(std::size_t node, std::size_t peer, bool up);

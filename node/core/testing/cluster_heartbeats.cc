@@ -45,22 +45,22 @@ void Cluster::carry_heartbeat(std::size_t from, std::size_t to, std::uint64_t co
 void Cluster::ask_wall(std::size_t node, std::size_t peer) {
   const std::uint64_t connection = link(node, peer).connection;
   carry_heartbeat(node, peer, connection, [this, node, peer, connection, sent = now_] {
-    const WallMs wall = now_at(peer).wall;
+    const Now time = time_at(peer).now;
     carry_heartbeat(peer, node, connection,
-                    [this, node, peer, sent, wall] { heard_wall(node, peer, sent, wall); });
+                    [this, node, peer, sent, time] { heard_wall(node, peer, sent, time); });
   });
 }
 
-void Cluster::heard_wall(std::size_t node, std::size_t peer, Instant sent, WallMs wall) {
+void Cluster::heard_wall(std::size_t node, std::size_t peer, Instant sent, Now time) {
   PeerClock& clock = peer_clocks_[node * nodes_.size() + peer];
   if (std::exchange(clock.connection, link(node, peer).connection) != link(node, peer).connection)
     clock.wall.clear();
-  clock.wall.add(sent, now_, wall);
+  clock.wall.add(sent, now_, time.machine);
   const WallBounds bounds = *clock.wall.bounds();
   KV_CHECK(bounds.high_us - bounds.low_us <= elapsed_us(sent, now_) + 999,
            "a clock is known at least as well as the latest answer tells");
   for (std::size_t shard = 0; shard < nodes_[node].shards.size(); ++shard)
-    deliver(node, shard, WallHeard{index_of(peer), bounds});
+    deliver(node, shard, WallHeard{index_of(peer), bounds, time.wall.ms - time.machine.ms});
 }
 
 bool Cluster::is_skewed(std::size_t node) const {

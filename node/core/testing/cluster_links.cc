@@ -206,7 +206,7 @@ void Cluster::tell(std::size_t node, std::size_t peer, bool up) {
        for (std::size_t shard = 0; shard < nodes_[node].shards.size(); ++shard)
          deliver(node, shard, up ? Event{PeerUp{index_of(peer)}} : Event{PeerDown{index_of(peer)}});
        if (up && options_.hears_clock_on_connect)
-         heard_wall(node, peer, after_us(now_, -2 * distance_us(node, peer)), wall(peer));
+         heard_wall(node, peer, after_us(now_, -2 * distance_us(node, peer)), time_at(peer).now);
      });
 }
 

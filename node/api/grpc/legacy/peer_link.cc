@@ -116,7 +116,7 @@ class OpenSession final : public PeerLink, public std::enable_shared_from_this<O
       }
     } else if (incoming_.has_heartbeat()) {
       handlers_.on_heartbeat(incoming_.heartbeat().sent_us(),
-                             WallMs{incoming_.heartbeat().wall_ms()});
+                             WallMs{incoming_.heartbeat().wall_ms()}, 0);
     }
     stream_->Read(&incoming_, read_.tag(shared_from_this()));
   }
