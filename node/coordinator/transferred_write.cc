@@ -9,13 +9,7 @@ namespace kv {
 namespace {
 
 absl::Status process_if_reflected(Transaction& tx, Replica& replica, const KeyWrite& write,
-                                  const Transfers& transfers) {
-  if (!write.request.has_value() || replica.is_installing() || !replica.is_in_sync() ||
-      replica.is_transactional(write.key))
-    return absl::OkStatus();
-  const auto found = replica.find_request(tx.view, *write.request);
-  if (!found.ok() || !found->has_value()) return found.status();
-  const storage::RequestRecord& made = **found;
+                                  const storage::RequestRecord& made, const Transfers& transfers) {
   if (made.id != *write.request || replica.clock().contains(made.dot)) return absl::OkStatus();
   auto object = replica.read(tx.view, write.key);
   if (!object.ok()) return object.status();
@@ -42,7 +36,15 @@ absl::Status process_if_reflected(Transaction& tx, Replica& replica, const KeyWr
 
 void process_transferred_write(Step& step, Replica& replica, const KeyWrite& write,
                                const Transfers& transfers) {
-  const absl::Status status = process_if_reflected(step.tx, replica, write, transfers);
+  if (!write.request.has_value() || replica.is_installing() || !replica.is_in_sync() ||
+      replica.is_transactional(write.key))
+    return;
+  // The retry may be answered for any of the request's attempts.
+  const auto attempts = replica.find_attempts(step.tx.view, *write.request);
+  absl::Status status = attempts.status();
+  if (attempts.ok())
+    for (const StoredRequest& made : *attempts)
+      status.Update(process_if_reflected(step.tx, replica, write, made, transfers));
   if (!status.ok()) step.effects.warnings.push_back(absl::StrCat("request: ", status.ToString()));
 }
 
