@@ -136,6 +136,12 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
     set_low_water(1);
     const bool is_http2 =
         seen == kFrameHead && std::string_view(first.data(), first.size()) == "PRI ";
+    // A caller with TLS tries again without it once its handshake is broken off. Read as a frame, its
+    // first bytes could pass for the length of a large message, and it would wait in vain.
+    const bool is_tls = seen == kFrameHead && first[0] == '\x16' && first[1] == '\x03' &&
+                        (frame_head({first.data(), first.size()}) & kControlFrame) == 0;
+    if (is_tls && (listener.setup == nullptr || !listener.setup->has_certificates()))
+      return send_away();
     tls::answer(
         socket, listener.setup, tls::Port::kPeer,
         is_http2 ? ""
