@@ -48,11 +48,12 @@ void Oracle::check_request(const Delta& delta) {
   const auto issuer = issuers_.find(delta.version.dot.actor);
   const bool excused = issuer == issuers_.end() || may_forget_requests() ||
                        may_have_transferred() || storage::policy_of(delta.key).is_ordered();
-  // Where the latest write wins, a write that is ordered again replaces its earlier attempt.
-  const bool may_replace =
-      delta.attempt.is_described() && storage::policy_of(delta.key).latest_wins();
+  // Where the latest write wins, a write that is ordered again takes the place of an earlier attempt.
+  const bool is_ordered_again =
+      delta.attempt.is_described() && storage::policy_of(delta.key).latest_wins() &&
+      std::ranges::any_of(made, [&](Dot dot) { return delta.context.contains(dot); });
   for (const Dot dot : made)
-    if (!excused && !(may_replace && delta.context.contains(dot)) &&
+    if (!excused && !is_ordered_again &&
         mirror(issuer->second, partition_of(delta.key)).clock.contains(dot))
       violate(Check::kRequestOnce,
               absl::StrCat("n", issuer->second + 1, " had processed ", to_string(dot), " and made ",

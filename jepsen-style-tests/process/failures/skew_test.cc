@@ -129,7 +129,7 @@ TEST(Skew, ANodeThatStartsWithAWrongClockGivesEveryTtlItsLength) {
       ASSERT_TRUE(eventually([&] {
         return cluster.at("n3")({"--bucket", policy, "put", key, "v"}).code == 0;
       }));
-    cluster.await_connected();
+    ASSERT_TRUE(eventually([&] { return cluster.at("n1").get("none", "all") == "<absent>"; }));
     for (const std::string& policy : policies)
       EXPECT_THAT(minutes_left(cluster, policy, key), AllOf(Ge(20), Le(31)))
           << policy << " " << error_s;

@@ -668,7 +668,12 @@ TEST_P(VersionsWithFormat3, AWrongClockAtAnUpgradedNodeLosesNothingDuringARollin
   write_and_check("before");
   int error_s = kEightHoursS;
   for (const Node& node : cluster.nodes()) {
-    restart_as(cluster, node.id, kvnode_binary());
+    // restart_as() would wait for a cluster without a skewed node.
+    cluster.stop(node.id);
+    cluster.replace_program(node.id, kvnode_binary());
+    cluster.start(node.id);
+    for (const Node& each : cluster.nodes())
+      ASSERT_TRUE(eventually([&] { return cluster.at(each.id).get("none", "all") == "<absent>"; }));
     cluster.set_clock("n1", error_s);
     ASSERT_TRUE(eventually([&] {
       return cluster.status_of("n1").value("clock_skew_ms", std::int64_t{0}) / error_s > 900;

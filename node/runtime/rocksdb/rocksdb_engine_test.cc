@@ -603,7 +603,7 @@ TEST_F(RocksdbEngineTest, TheFormatOutlastsAKillAndALaterOneIsRejected) {
   harness.leave_as_killed();
   const absl::Status refused = RocksdbEngine::open(options_for(harness.data_dir())).status();
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition) << refused;
-  EXPECT_THAT(std::string(refused.message()), testing::HasSubstr("has disk format 4"));
+  EXPECT_THAT(std::string(refused.message()), testing::HasSubstr("has disk format 5"));
 }
 
 // Neither for more writes nor for a restart.

@@ -151,7 +151,7 @@ struct Observed {
             const PeerIdentity& self) {
     session = open(address, peer, self, 30'000,
                    {[this] { events.add("accepted"); },
-                    [this](std::uint64_t echoed, WallMs wall) {
+                    [this](std::uint64_t echoed, WallMs wall, std::int64_t) {
                       const std::int64_t off_ms = wall.ms - wall_now().ms;
                       events.add("heartbeat " + std::to_string(echoed) +
                                  (off_ms > -60'000 && off_ms <= 0 ? "" : " with a wrong time"));
@@ -331,7 +331,7 @@ TEST(PeerLinkOverGrpc, TheLastLinkMayEndInsideItsCallback) {
     const auto closed = std::make_shared<Notes<bool>>();
     const std::weak_ptr<PeerLink> link = open_over_grpc(
         "unix:" + testing::TempDir() + "kv_no_such_socket", "n1", {"c", "n2", 1, 1}, 30'000,
-        {[] {}, [](std::uint64_t, WallMs) {},
+        {[] {}, [](std::uint64_t, WallMs, std::int64_t) {},
          [=](const std::string&) {
            dropped->await(1);
            closed->add(true);
