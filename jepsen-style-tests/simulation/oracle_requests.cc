@@ -125,6 +125,14 @@ bool Oracle::gone_at_or_after(const std::string& storage_key, Hlc hlc) const {
          });
 }
 
+Clock Oracle::expired_dots(const std::string& storage_key) const {
+  Clock dots;
+  if (const OfKey* const key = find(storage_key); key != nullptr)
+    for (const auto& [hlc, dot] : key->by_time)
+      if (may_be_expired(writes_.at(dot).expires)) dots.add(dot);
+  return dots;
+}
+
 bool Oracle::may_have_returned(const std::string& storage_key, Dot dot, Hlc hlc) const {
   const auto forgotten = forgotten_.find(partition_of(storage_key));
   return lost_a_disk_ && forgotten != forgotten_.end() && forgotten->second.contains(dot) &&

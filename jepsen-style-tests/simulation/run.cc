@@ -710,9 +710,14 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
         item.versions.empty() ? "nothing" : item.versions.front().value.value_or("a marker"),
         seen ? absl::StrCat(" at ", to_string(seen->first)) : "");
   });
+  // The checks take the token for what the read knew. A node that has heard no other clock leaves expired
+  // values out of it, so that a write with the token cannot erase live ones.
+  ClientReadReply known = reply;
+  Clock& noticed = known.items.at(0).token.context;
+  if (operation.is_clock_unchecked) noticed.join(oracle_.expired_dots(operation.key));
   if (plan_.sessions) {
     const auto found = sessions_[operation.action.client].on_read(operation.partition,
-                                                                  operation.before, reply, oracle_);
+                                                                  operation.before, known, oracle_);
     if (found.has_value())
       violate(found->first, absl::StrCat(to_string(operation.action), ": ", found->second));
   }
@@ -724,13 +729,10 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   last_read_[operation.action.client] = {operation.key, item.token, dots_of(item)};
   if (!is_ordered) last_read_of_key_[operation.key] = {operation.key, item.token, dots_of(item)};
   const auto [must, missed] = oracle_.must_see(operation.key, operation.acknowledged_before,
-                                               reach_of(operation.action), item.token.context);
+                                               reach_of(operation.action), noticed);
   const Check regular =
       operation.action.level == Level::kLocal ? Check::kLocalRead : Check::kRegularRead;
-  // Such a node leaves expired values out of the token, so that a write with it cannot erase live ones.
-  const bool is_left_out =
-      operation.is_clock_unchecked && missed.has_value() && oracle_.has_ttl(*missed);
-  if (missed.has_value() && !is_left_out) {
+  if (missed.has_value()) {
     std::string who;
     for (std::size_t node = 0; node < cluster_.size(); ++node)
       if (cluster_.replica(node, operation.partition).clock.contains(*missed))
