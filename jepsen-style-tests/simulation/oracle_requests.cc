@@ -172,7 +172,14 @@ Oracle::MustSee Oracle::must_see(const std::string& storage_key, std::size_t cou
   const std::array<bool, 3> is_seen{overlap(key->partition, {Level::kOne}, reach),
                                     overlap(key->partition, {Level::kQuorum}, reach),
                                     overlap(key->partition, {Level::kAll}, reach)};
-  const std::uint32_t holders = holders_of(key->partition);
+  std::uint32_t holders = holders_of(key->partition);
+  // A node with an empty disk may take a write before it hears that it holds the partition no longer.
+  // If it then becomes the target of a move, reads still do not ask it.
+  if (lost_a_disk_) {
+    holders = 0;
+    for (const NodeIndex node : cluster_->ring().replicas(key->partition))
+      holders |= 1U << node.value;
+  }
   const Acknowledged* greatest = nullptr;
   for (std::size_t i = count; i-- > 0;) {
     const Acknowledged& one = key->acknowledged[i];

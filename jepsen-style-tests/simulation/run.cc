@@ -531,6 +531,8 @@ std::uint64_t Run::write(const Action& action, const Place& place, Operation& op
   const bool again = request != nullptr && request->attempts++ > 0;
   if (again) {
     operation.token = request->token;
+    operation.is_late_retry =
+        after_ms(request->began, plan_.cluster.core.requests.window_ms) <= operation.began;
   } else if (const LastRead* read = read_for(action, operation.key); read != nullptr) {
     auto token = checked_token(make_token(read->token, operation.key), operation.key);
     KV_CHECK(token.ok() && token->has_value(), "what a read returned can be sent");
@@ -549,6 +551,7 @@ std::uint64_t Run::write(const Action& action, const Place& place, Operation& op
   if (request != nullptr && !again) {
     request->token = operation.token;
     request->value = operation.value;
+    request->began = operation.began;
   }
   const Condition condition =
       action.kind == Kind::kPut && action.value % 11 == 0    ? Condition::kAbsent

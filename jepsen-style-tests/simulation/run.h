@@ -76,6 +76,7 @@ class Run final : private Observer {
     Unfit unfit;        // when it was asked
     ClientSession::Before before;
     bool is_clock_unchecked = false;  // The node had heard no peer's clock when it was asked.
+    bool is_late_retry = false;       // The window of its request id had ended.
   };
   struct Key {
     std::string name;
@@ -92,6 +93,7 @@ class Run final : private Observer {
     std::uint64_t attempts = 0;
     std::uint64_t refused = 0;
     bool acknowledged = false;
+    Instant began{};  // of the first attempt
   };
 
   ClusterOptions cluster_options();

@@ -137,6 +137,14 @@ bool Run::must_serve_local(const Operation& operation) const {
   const Action& action = operation.action;
   const bool is_asked_alone = is_region_alone_ && action.client >= plan_.clients;
   if (!plan_.only_link_fails && !is_asked_alone) return false;
+  // Clients must stop retrying when the window ends. After that only some replicas may know the
+  // request, and "unknown" is better than a write that undoes a later one.
+  if (operation.is_late_retry) return false;
+  // A node that cannot check its clock rejects a write whose result depends on whether a value has
+  // expired. A guess could replace a value that is alive.
+  if (operation.is_clock_unchecked && action.kind == Kind::kPut &&
+      !oracle_.expired_dots(operation.key).empty())
+    return false;
   const Ring& ring = cluster_.ring();
   if (!ring.topology().moves.empty() || oracle_.is_rotten(operation.partition)) return false;
   bool has_replica = false;
