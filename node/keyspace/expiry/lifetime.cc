@@ -64,10 +64,12 @@ void add_passed_beside_deletes(Lifetime& life, const TtlRecord& passed, Hlc end,
     const bool is_delete = deleted.kind == TtlRecord::Kind::kDeleted ||
                            (deleted.kind == TtlRecord::Kind::kEnded && passed.since < deleted.end);
     if (!is_delete || deleted.since >= end || former_deadline(deleted, all) <= now_ms) continue;
+    // A deadline that had been shortened before the delete covers nothing here.
+    if (deleted.deleted_deadline() <= now_ms) continue;
     // If the passed TTL has replaced the longer one, it or the next record names that deadline.
     const auto has_shortened = [&](const TtlRecord& other) {
       const bool is_successor = other.kind == TtlRecord::Kind::kSet || other.since >= own_end;
-      return is_successor && other.former_ms >= deleted.former_ms;
+      return is_successor && other.former_ms >= deleted.deleted_deadline();
     };
     if (std::ranges::any_of(all, has_shortened)) continue;
     end = deleted.since;

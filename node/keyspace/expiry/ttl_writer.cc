@@ -38,6 +38,15 @@ std::int64_t longest_known_deadline(KeyView& view) {
   return std::max(lifetime_at(records, view.cutoff_ms()).longest_ms, view.expires_ms());
 }
 
+// Returns the value of TtlRecord::deleted_ms for a record that replaces the stored ones.
+std::int64_t deadline_at_delete(KeyView& view) {
+  if (view.keyspace().replica().voted_format() < kEndedLivesFormat) return 0;
+  std::int64_t ms = 0;
+  for (const TtlRecord& record : view.ttls().records)
+    ms = std::max(ms, record.is_delete() ? record.deleted_deadline() : record.deadline_ms);
+  return ms;
+}
+
 }  // namespace
 
 TtlWriter::TtlWriter(KeyView& view, const WriteTarget& target)
@@ -188,7 +197,11 @@ std::optional<TtlRecord> TtlWriter::ended_life(Hlc created) const {
   const Hlc since = std::max(life_.since.value_or(life_.deadline.since), life_.horizon);
   const std::int64_t former_ms = longest_known_deadline(view_);
   if (former_ms == 0 || created <= since) return std::nullopt;
-  return TtlRecord{.kind = TtlKind::kEnded, .former_ms = former_ms, .since = since, .end = created};
+  return TtlRecord{.kind = TtlKind::kEnded,
+                   .former_ms = former_ms,
+                   .since = since,
+                   .end = created,
+                   .deleted_ms = deadline_at_delete(view_)};
 }
 
 bool TtlWriter::outlives(const TtlRecord& old, const TtlRecord& next) const {
@@ -206,6 +219,8 @@ absl::Status TtlWriter::replace_records(TtlRecord record) {
   if (!is_alone_ && life_.longest_ms > record.deadline_ms)
     record.former_ms = longest_known_deadline(view_);
   if (record.former_ms <= record.deadline_ms) record.former_ms = 0;
+  if (record.is_delete() && record.former_ms != 0 && !is_set_)
+    record.deleted_ms = deadline_at_delete(view_);
   record.overrides = origins_to_override();
   bool is_needed = record.former_ms != 0 || record.deadline_ms != 0 ||
                    (record.kind == TtlKind::kSet && (!is_alone_ || !record.overrides.empty()));
@@ -219,8 +234,9 @@ absl::Status TtlWriter::replace_records(TtlRecord record) {
     newest_ = std::max(newest_, old.hlc);
     if (!is_in_ttl_leaf(old) || (old.kind == TtlKind::kExpired && keeps_expiry)) continue;
     if (may_keep && outlives(old, record)) continue;
-    const bool is_same = old.kind == record.kind && old.kind != TtlKind::kSet &&
-                         (is_set_ || old.former_ms == record.former_ms);
+    const bool is_same =
+        old.kind == record.kind && old.kind != TtlKind::kSet &&
+        (is_set_ || (old.former_ms == record.former_ms && old.deleted_ms == record.deleted_ms));
     if (is_needed && keeps_expiry && is_same)
       is_needed = false;
     else

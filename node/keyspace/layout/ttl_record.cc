@@ -10,8 +10,9 @@ namespace kv {
 
 std::string encode_ttl_record(const TtlRecord& record) {
   std::string text(1, static_cast<char>(record.kind));
-  absl::StrAppend(&text, " ", record.deadline_ms, " ", record.former_ms, " ", record.since.bits,
-                  " ", record.end.bits);
+  const std::int64_t deadline_ms = record.is_delete() ? record.deleted_ms : record.deadline_ms;
+  absl::StrAppend(&text, " ", deadline_ms, " ", record.former_ms, " ", record.since.bits, " ",
+                  record.end.bits);
   for (const Hlc origin : record.overrides) absl::StrAppend(&text, " ", origin.bits);
   return text;
 }
@@ -36,6 +37,7 @@ std::optional<TtlRecord> decode_ttl_record(std::string_view value) {
       std::max(record.deadline_ms, record.former_ms) > kMaxExpiresMs ||
       std::max(record.since, record.end) >= kMaxHlc)
     return std::nullopt;
+  if (record.is_delete()) std::swap(record.deleted_ms, record.deadline_ms);
   return record;
 }
 

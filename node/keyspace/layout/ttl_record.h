@@ -38,12 +38,19 @@ struct TtlRecord {
   Hlc end{};    // Of kExpired and kEnded: the record is about the versions before this timestamp.
   // The TTLs in strings that this record replaces, by their `origin`.
   Origins overrides{};
+  // Of kDeleted and kEnded: the deadline that was running at the delete, or 0 if it is not recorded.
+  // `former_ms` can be later. It takes the place of `deadline_ms` in the encoding.
+  std::int64_t deleted_ms = 0;
 
   // The rest describes the version that holds the record, and is not encoded.
   char leaf = layout::kTtlField;
   Dot dot{};
   Hlc hlc{};
   Hlc origin{};  // In a string: the timestamp of the SET that chose the TTL.
+
+  bool is_delete() const { return kind == Kind::kDeleted || kind == Kind::kEnded; }
+  // Returns `deleted_ms`, or an upper limit for it.
+  std::int64_t deleted_deadline() const { return deleted_ms != 0 ? deleted_ms : former_ms; }
 };
 
 std::string encode_ttl_record(const TtlRecord& record);

@@ -286,6 +286,19 @@ TEST(MergedTtls, OfTwoDeletedTtlsAConcurrentWriteKeepsTheLonger) {
   EXPECT_EQ(lifetime_at(records, 900).horizon.wall_ms(), 900);
 }
 
+TEST(Lifetime, ADeadlineThatWasShortenedBeforeADeleteDoesNotUndoAnExpiry) {
+  const auto at = [](std::int64_t ms) { return hlc_from_wall(WallMs{ms}); };
+  const TtlRecord expired{.kind = TtlRecord::Kind::kExpired, .since = at(10), .end = at(60)};
+  TtlRecord deleted{.kind = TtlRecord::Kind::kDeleted, .former_ms = 900, .since = at(30)};
+  const auto horizon_ms = [&](std::int64_t deleted_ms) {
+    deleted.deleted_ms = deleted_ms;
+    const std::vector records{expired, decode_ttl_record(encode_ttl_record(deleted)).value()};
+    return lifetime_at(records, 100).horizon.wall_ms();
+  };
+  EXPECT_EQ(horizon_ms(60), 60);
+  EXPECT_EQ(horizon_ms(900), 30);
+}
+
 // In each history eu adds `late` under a TTL that ends at 1,060 s. Then us, which has not heard of
 // that, ends the key and creates it again.
 TEST(MergedTtls, AWriteBesideADeleteKeepsItsTtlThoughTheKeyIsCreatedAgain) {
