@@ -20,8 +20,8 @@ struct Attempt {
   // The numbers are stored, and give the order in which attempts count.
   enum class Kind : std::uint8_t {
     kUndescribed = 0,  // It was made before the vote on format 4. The other fields are not set.
-    kFirst = 1,        // The client said that it had not sent the request before.
-    kRetry = 2,        // The client did not say so.
+    kFirst = 1,        // The client said that it was the first, or no replica knew the request.
+    kRetry = 2,        // An earlier attempt may exist.
   };
 
   Kind kind = Kind::kUndescribed;
