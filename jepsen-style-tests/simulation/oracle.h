@@ -105,9 +105,9 @@ class Oracle {
   // Whether a read may show `dot` instead of a later write at `hlc`: every replica had lost the dot,
   // and the later write is gone (docs/promises.md, "Deletes against a disk that returns").
   bool may_have_returned(const std::string& storage_key, Dot dot, Hlc hlc) const;
-  Clock expired_dots(
-      const std::string& storage_key) const;  // of stored values that may have expired
-  Hlc greatest() const;                       // time of any write
+  // Returns the dots of the key's stored values that may have expired.
+  Clock expired_dots(const std::string& storage_key) const;
+  Hlc greatest() const;  // time of any write
 
   void note_walls();  // before and after every change of a wall clock
   void check_skew();  // that no node takes its clock for off without a reason

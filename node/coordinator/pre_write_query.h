@@ -63,7 +63,7 @@ class PreWriteQuery {
   bool has_read_time() const {
     return required_ > 0 || (answered_.has_value() && !message_.key.empty());
   }
-  // True if observe() includes them, too.
+  // True if observe() also sees the versions of those writes, and not only their timestamps.
   bool has_read_at_level() const { return required_ > 0; }
 
   // Joins the answers with what `here` holds now. None if the write relies on `here` alone.

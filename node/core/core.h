@@ -97,7 +97,7 @@ class Core {
   // Returns true if this node's wall clock is too far from the majority's to order writes.
   bool is_skewed(Now now) const { return peer_states_.clocks.is_off(now); }
   // Returns what the core knows of the peers' clocks. A core that replaces this one in a running node
-  // must take it over.
+  // must be given that knowledge.
   SkewGuard& clocks() { return peer_states_.clocks; }
   const ClockVerdict& clock_verdict() const { return peer_states_.clocks.verdict(); }
   // Returns the key cache, which the node shrinks to stay within its memory budget.

@@ -65,7 +65,7 @@ class SkewModel {
   WallMs wall_before_event_;
   std::int64_t widest_us_ = 0;  // of the bounds that any node has had for a clock
   std::vector<Range> ever_;     // ahead_ms, by node
-  std::vector<bool> might_;     // be off, by node
+  std::vector<bool> might_;     // By node: whether its clock might count as wrong.
 };
 
 }  // namespace kv::sim
