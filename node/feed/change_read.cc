@@ -110,8 +110,8 @@ CursorRefusal ChangeRead::attach(Cursor& cursor, bool is_last_resort, WallMs wal
 }
 
 CursorRefusal ChangeRead::take_over(Cursor& cursor, const storage::ReplicaState& replica) const {
-  const Checkpoint* const start = checkpoints_.start_for(cursor, replica.actor);
-  if (start == nullptr) return CursorRefusal::kTooOld;
+  const auto start = checkpoints_.start_for(cursor, replica.actor);
+  if (!start.has_value()) return CursorRefusal::kTooOld;
   KV_MARK(kWatchTakenOver);
   // A state from here may undo the effects of dots that this replica lacks, so they come again.
   cursor.maybe_delivered.join(cursor.delivered.minus(replica.clock));
@@ -120,9 +120,9 @@ CursorRefusal ChangeRead::take_over(Cursor& cursor, const storage::ReplicaState&
   cursor.delivered = std::move(shared);
   Clock all = replica.clock;
   all.join(cursor.maybe_delivered);
-  cursor.unverified = all.minus(start->find(cursor.partition, replica.actor)->clock);
+  cursor.unverified = all.minus(start->clock);
   cursor.actor = replica.actor;
-  cursor.next = {start->before, 0};
+  cursor.next = {start->position, 0};
   return CursorRefusal::kNone;
 }
 

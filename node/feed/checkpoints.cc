@@ -52,11 +52,15 @@ void Checkpoints::take(absl::FunctionRef<CorrectedTime()> read_time, bool with_e
 void Checkpoints::read_replicas(Checkpoint& checkpoint) const {
   const auto add = [&](std::string_view key, std::string_view value) {
     auto state = storage::decode_replica(value);
-    if (!state.ok() || is_catching_up(*state)) return true;
+    if (!state.ok() || (is_catching_up(*state) && !state->clock.empty())) return true;
     checkpoint.bytes +=
         2 * sizeof(Checkpoint::Replica) + state->clock.runs().size() * sizeof(Clock::Run);
-    checkpoint.replicas.emplace(storage::partition_of_replica_key(key),
-                                Checkpoint::Replica{state->actor, std::move(state->clock)});
+    const Partition partition = storage::partition_of_replica_key(key);
+    if (!is_catching_up(*state))
+      checkpoint.replicas.emplace(partition,
+                                  Checkpoint::Replica{state->actor, std::move(state->clock)});
+    else if (!state->installation.has_value())
+      checkpoint.empty_replicas.emplace(partition, state->actor);
     return true;
   };
   const std::string prefix = storage::replica_prefix();
@@ -101,15 +105,18 @@ const Checkpoint* Checkpoints::passed_at(std::uint64_t position) const {
   return it == all_.rend() ? nullptr : &*it;
 }
 
-const Checkpoint* Checkpoints::start_for(const Cursor& cursor, Actor actor) const {
-  const auto it = std::find_if(all_.rbegin(), all_.rend(), [&](const Checkpoint& one) {
-    const Checkpoint::Replica* const replica = one.find(cursor.partition, actor);
-    if (replica == nullptr) return false;
-    if (KV_PLANTED(kTakeoverSkipsWrites)) return one.wall <= cursor.expired;
-    if (KV_PLANTED(kTakeoverSkipsExpiry)) return cursor.delivered.covers(replica->clock);
-    return one.wall <= cursor.expired && cursor.delivered.covers(replica->clock);
-  });
-  return it == all_.rend() ? nullptr : &*it;
+std::optional<Checkpoints::Start> Checkpoints::start_for(const Cursor& cursor, Actor actor) const {
+  for (auto one = all_.rbegin(); one != all_.rend(); ++one) {
+    if (const Checkpoint::Replica* const replica = one->find(cursor.partition, actor)) {
+      const bool has_writes =
+          KV_PLANTED(kTakeoverSkipsWrites) || cursor.delivered.covers(replica->clock);
+      const bool has_expiries = KV_PLANTED(kTakeoverSkipsExpiry) || one->wall <= cursor.expired;
+      if (has_writes && has_expiries) return Start{one->before, replica->clock};
+    }
+    const auto empty = one->empty_replicas.find(cursor.partition);
+    if (empty != one->empty_replicas.end() && empty->second == actor) return Start{one->before, {}};
+  }
+  return std::nullopt;
 }
 
 }  // namespace kv

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -30,6 +31,8 @@ struct Checkpoint {
   std::uint64_t after = 0;
   WallMs wall{};                            // no later expiry is in the log before `before`
   std::map<Partition, Replica> replicas{};  // except those that are catching up
+  // Replicas that are catching up and hold nothing yet. Everything they get is logged after `before`.
+  std::map<Partition, Actor> empty_replicas{};
   std::size_t bytes = 0;
 
   const Replica* find(Partition partition, Actor actor) const;
@@ -48,8 +51,13 @@ class Checkpoints {
   const Checkpoint* latest() const { return all_.empty() ? nullptr : &all_.back(); }
   // The latest that a reader at this position has passed.
   const Checkpoint* passed_at(std::uint64_t position) const;
-  // The latest before which this replica has logged nothing that the cursor lacks.
-  const Checkpoint* start_for(const Cursor& cursor, Actor actor) const;
+
+  struct Start {
+    std::uint64_t position = 0;
+    Clock clock;  // of the replica at that position
+  };
+  // The latest known position before which this replica has logged nothing that the cursor lacks.
+  std::optional<Start> start_for(const Cursor& cursor, Actor actor) const;
 
   std::size_t size() const { return all_.size(); }
 
