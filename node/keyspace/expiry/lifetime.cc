@@ -61,9 +61,10 @@ void add_passed_beside_deletes(Lifetime& life, const TtlRecord& passed, Hlc end,
   if (passed.leaf != layout::kTtlField) return add_passed(life, passed.since, end, deadline);
   const Hlc own_end = end;
   for (const TtlRecord& deleted : all) {
-    const bool is_delete = deleted.kind == TtlRecord::Kind::kDeleted ||
-                           (deleted.kind == TtlRecord::Kind::kEnded && passed.since < deleted.end);
-    if (!is_delete || deleted.since >= end || former_deadline(deleted, all) <= now_ms) continue;
+    const bool ended_before =
+        deleted.kind == TtlRecord::Kind::kEnded && deleted.end <= passed.since;
+    if (!deleted.is_delete() || ended_before || deleted.deleted_start() >= end) continue;
+    if (former_deadline(deleted, all) <= now_ms) continue;
     // A deadline that had been shortened before the delete covers nothing here.
     if (deleted.deleted_deadline() <= now_ms) continue;
     // If the passed TTL has replaced the longer one, it or the next record names that deadline.
@@ -72,7 +73,7 @@ void add_passed_beside_deletes(Lifetime& life, const TtlRecord& passed, Hlc end,
       return is_successor && other.former_ms >= deleted.deleted_deadline();
     };
     if (std::ranges::any_of(all, has_shortened)) continue;
-    end = deleted.since;
+    end = deleted.deleted_start();
     deadline = {};
   }
   if (end == own_end || end > passed.since) add_passed(life, passed.since, end, deadline);

@@ -38,13 +38,18 @@ std::int64_t longest_known_deadline(KeyView& view) {
   return std::max(lifetime_at(records, view.cutoff_ms()).longest_ms, view.expires_ms());
 }
 
-// Returns the value of TtlRecord::deleted_ms for a record that replaces the stored ones.
-std::int64_t deadline_at_delete(KeyView& view) {
-  if (view.keyspace().replica().voted_format() < kEndedLivesFormat) return 0;
-  std::int64_t ms = 0;
-  for (const TtlRecord& record : view.ttls().records)
-    ms = std::max(ms, record.is_delete() ? record.deleted_deadline() : record.deadline_ms);
-  return ms;
+// Stores the longest of the current TTLs in a kDeleted or kEnded record that replaces them.
+void record_deleted_ttl(KeyView& view, TtlRecord& deleted) {
+  if (view.keyspace().replica().voted_format() < kEndedLivesFormat) return;
+  Hlc start{};
+  for (const TtlRecord& record : view.ttls().records) {
+    const std::int64_t ms = record.is_delete() ? record.deleted_deadline() : record.deadline_ms;
+    if (ms < deleted.deleted_ms) continue;
+    start =
+        ms > deleted.deleted_ms ? record.deleted_start() : std::min(start, record.deleted_start());
+    deleted.deleted_ms = ms;
+  }
+  if (deleted.kind == TtlKind::kDeleted && start > deleted.since) deleted.deleted_since = start;
 }
 
 }  // namespace
@@ -197,11 +202,9 @@ std::optional<TtlRecord> TtlWriter::ended_life(Hlc created) const {
   const Hlc since = std::max(life_.since.value_or(life_.deadline.since), life_.horizon);
   const std::int64_t former_ms = longest_known_deadline(view_);
   if (former_ms == 0 || created <= since) return std::nullopt;
-  return TtlRecord{.kind = TtlKind::kEnded,
-                   .former_ms = former_ms,
-                   .since = since,
-                   .end = created,
-                   .deleted_ms = deadline_at_delete(view_)};
+  TtlRecord ended{.kind = TtlKind::kEnded, .former_ms = former_ms, .since = since, .end = created};
+  record_deleted_ttl(view_, ended);
+  return ended;
 }
 
 bool TtlWriter::outlives(const TtlRecord& old, const TtlRecord& next) const {
@@ -219,8 +222,7 @@ absl::Status TtlWriter::replace_records(TtlRecord record) {
   if (!is_alone_ && life_.longest_ms > record.deadline_ms)
     record.former_ms = longest_known_deadline(view_);
   if (record.former_ms <= record.deadline_ms) record.former_ms = 0;
-  if (record.is_delete() && record.former_ms != 0 && !is_set_)
-    record.deleted_ms = deadline_at_delete(view_);
+  if (record.is_delete() && record.former_ms != 0 && !is_set_) record_deleted_ttl(view_, record);
   record.overrides = origins_to_override();
   bool is_needed = record.former_ms != 0 || record.deadline_ms != 0 ||
                    (record.kind == TtlKind::kSet && (!is_alone_ || !record.overrides.empty()));
