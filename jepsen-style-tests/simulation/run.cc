@@ -557,6 +557,7 @@ std::uint64_t Run::write(const Action& action, const Place& place, Operation& op
       action.kind == Kind::kPut && action.value % 11 == 0    ? Condition::kAbsent
       : operation.token.has_value() && action.value % 5 == 0 ? Condition::kCurrent
                                                              : Condition::kAlways;
+  operation.is_conditional = condition != Condition::kAlways;
   operation.must_be_refused =
       condition == Condition::kAbsent && !again && oracle_.exists_for_sure(operation.key);
   const std::int64_t ttl_ms = action.kind == Kind::kPut ? ttl_for(action, operation.key) : 0;

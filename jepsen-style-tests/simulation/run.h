@@ -67,6 +67,7 @@ class Run final : private Observer {
     std::string value;
     std::optional<Token> token;
     std::vector<Dot> seen;  // by the read that the token is of
+    bool is_conditional = false;
     bool must_be_refused = false;
     Instant began;
     std::size_t acknowledged_before = 0;

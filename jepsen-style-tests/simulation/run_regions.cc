@@ -1,6 +1,7 @@
 // Faults of regions, and what a region must serve by itself.
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "jepsen-style-tests/simulation/run.h"
 #include "node/coordinator/validate.h"
@@ -142,7 +143,9 @@ bool Run::must_serve_local(const Operation& operation) const {
   if (operation.is_late_retry) return false;
   // A node that cannot check its clock rejects a write whose result depends on whether a value has
   // expired. A guess could replace a value that is alive.
-  if (operation.is_clock_unchecked && action.kind == Kind::kPut &&
+  const bool depends_on_value =
+      operation.is_conditional || storage::policy_of(operation.key).first_wins();
+  if (operation.is_clock_unchecked && depends_on_value &&
       !oracle_.expired_dots(operation.key).empty())
     return false;
   const Ring& ring = cluster_.ring();
@@ -165,6 +168,17 @@ void Run::check_local(const Operation& operation, const ClientReply& reply) {
   const std::int64_t round_trip_us = 2 * plan_.cluster.region_delay_us;
   if (operation.action.amount * 1000 < round_trip_us || !must_serve_local(operation)) return;
   std::string wrong = failure_in(reply);
+  // A forwarded request states its deadline by the receiver's clock. Until the sender has heard that
+  // this clock was set, the receiver cannot tell the request from one that was stalled, and rejects it.
+  const auto was_just_set = [&](const Action& fault) {
+    const std::int64_t ago_ms = operation.began.us / 1000 - fault.at_ms;
+    return fault.kind == Kind::kClockJump && fault.node != operation.action.node &&
+           cluster_.distance_us(fault.node, operation.action.node) == 0 &&
+           fault.at_ms <= now_ms() && ago_ms <= 2 * plan_.cluster.heartbeat_interval_ms;
+  };
+  if (absl::StrContains(wrong, "deadline passed before") &&
+      std::ranges::any_of(plan_.actions, was_just_set))
+    return;
   const std::int64_t took_us = elapsed_us(operation.began, cluster_.now());
   // After other faults a disk may still be slow.
   if (wrong.empty() && plan_.only_link_fails && took_us >= round_trip_us)

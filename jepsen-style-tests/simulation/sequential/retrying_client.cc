@@ -114,7 +114,9 @@ Answer RetryingClient::retry(Operation operation, const Answer& first) {
   answer.message = absl::StrCat("retried at n", operation.node + 1, " after ", first.code,
                                 answer.message.empty() ? "" : ": ", answer.message);
   if (must_wait) await_agreement();
-  if (is_unknown) answer.token.clear();
+  // Before the vote, a retry answers with the first dot even if the write was ordered again under a
+  // second one, as in 0.4.0. A condition with that token is then rejected, and changes nothing.
+  if (is_unknown || (!operation.is_read() && !has_attempts())) answer.token.clear();
   return answer;
 }
 
