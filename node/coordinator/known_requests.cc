@@ -1,10 +1,11 @@
-// The part of Writes that answers a retry whose request the replica here already knows.
+#include "node/coordinator/known_requests.h"
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/pre_write_query.h"
 #include "node/coordinator/transferred_write.h"
-#include "node/coordinator/writes.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -23,24 +24,22 @@ Level level_to_check(Level retry, const std::vector<StoredRequest>& attempts) {
 
 }  // namespace
 
-// Returns false if the replica here does not know the request. Otherwise the write gets an answer.
-bool Writes::answer_known(Step& step, const Task& write) {
+bool KnownRequests::answer(Step& step, const WriteTask& write) {
   if (KV_PLANTED(kRequestIgnored)) return false;
   if (!write.request.has_value()) return false;
   const auto here = replicas_.find(write.partition);
   if (here == replicas_.end() || here->second.is_corrupt()) return false;
   const auto made = here->second.find_request(step.tx.view, *write.request);
   if (!made.ok()) {
-    reject_unreadable(step, write, made.status());
+    replies_.reject_failed(step, write, made.status());
     return true;
   }
   if (!made->has_value()) return false;
   if ((*made)->id != *write.request) {
-    reject(
-        step, write, absl::StatusCode::kInvalidArgument,
-        absl::StrCat("this request id has made another write of this key (",
-                     to_string((*made)->dot), ") within the last ",
-                     request_limits_.window_ms / 60'000, " minutes; a new write needs a new id"));
+    replies_.reject(step, write, absl::StatusCode::kInvalidArgument,
+                    absl::StrCat("this request id has made another write of this key (",
+                                 to_string((*made)->dot), ") within the last ", window_ms_ / 60'000,
+                                 " minutes; a new write needs a new id"));
     return true;
   }
   KV_MARK(kRequestKnown);
@@ -54,16 +53,8 @@ bool Writes::answer_known(Step& step, const Task& write) {
   return true;
 }
 
-void Writes::reject_unreadable(Step& step, const Task& write, const absl::Status& why) {
-  step.effects.warnings.push_back(absl::StrCat("request: ", why.ToString()));
-  reject(
-      step, write,
-      absl::IsDataLoss(why) ? absl::StatusCode::kUnavailable : absl::StatusCode::kInternal,
-      absl::StrCat("the replica could not read what it knows of the request id: ", why.message()));
-}
-
 // As if the first attempt had come now: whoever is known to have its dot counts.
-void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
+void KnownRequests::resume(Step& step, const WriteTask& write, const storage::RequestRecord& made) {
   Replica& here = replicas_.at(write.partition);
   if (!here.clock().contains(made.dot)) process_transferred_write(step, here, write, {});
   const bool disk = write.durability == Durability::kDisk;
@@ -81,10 +72,11 @@ void Writes::resume(Step& step, const Task& write, const storage::RequestRecord&
       if (!quorum.has(peer) && (lacks_it || quorum.is_counted(peer)))
         step.outbox.exchanges.emplace_back(write.partition, peer);
   }
-  wait_for(step, {Asker(write), made.hlc, std::move(quorum), write.deadline}, made.dot);
+  pending_.wait_for(step, {WriteAsker(write), made.hlc, std::move(quorum), write.deadline},
+                    made.dot);
 }
 
-void Writes::on_order_answer(Step& step, NodeIndex from, const WriteAnswer& answer) {
+void KnownRequests::on_order_answer(Step& step, NodeIndex from, const WriteAnswer& answer) {
   const auto it = order_checks_.find(answer.request);
   if (it == order_checks_.end()) return;
   it->second.order.on_answer(from, answer);
@@ -92,16 +84,17 @@ void Writes::on_order_answer(Step& step, NodeIndex from, const WriteAnswer& answ
 }
 
 // Ends the check if the answers allow that. Otherwise asks again if that is due.
-void Writes::check_order(Step& step, OrderCheckAt it) {
+void KnownRequests::check_order(Step& step, OrderCheckAt it) {
   OrderCheck& check = it->second;
-  const Task& write = check.write;
-  if (!replicas_.contains(write.partition)) return retry(step, order_checks_.pop(it).write);
+  const WriteTask& write = check.write;
+  if (!replicas_.contains(write.partition)) return route_again_(step, order_checks_.pop(it).write);
   const Replica& here = replicas_.at(write.partition);
-  if (here.is_corrupt()) return reject_corrupt(step, order_checks_.pop(it).write);
+  if (here.is_corrupt()) return replies_.reject_corrupt(step, order_checks_.pop(it).write);
   const auto attempts = here.find_attempts(step.tx.view, write.request.value());
   if (!attempts.ok())
-    return reject_unreadable(step, order_checks_.pop(it).write, attempts.status());
-  if (attempts->empty()) return retry(step, order_checks_.pop(it).write);  // its window has ended
+    return replies_.reject_failed(step, order_checks_.pop(it).write, attempts.status());
+  if (attempts->empty())
+    return route_again_(step, order_checks_.pop(it).write);  // its window has ended
   const storage::RequestRecord& leading = leading_attempt(*attempts);
   Attempt scope = describe_attempt(peer_states_, write);
   scope.level = level_to_check(write.level, *attempts);
@@ -114,7 +107,7 @@ void Writes::check_order(Step& step, OrderCheckAt it) {
   const Quorum quorum = peer_states_.quorum(write.partition, scope.level);
   if (!here.is_paused(write.key)) {
     auto own = answer_query(here, step.tx.view, query);
-    if (!own.ok()) return reject_unreadable(step, order_checks_.pop(it).write, own.status());
+    if (!own.ok()) return replies_.reject_failed(step, order_checks_.pop(it).write, own.status());
     check.order.on_answer(peer_states_.self, *std::move(own));
     verdict = check.order.verdict(peer_states_, quorum, storage::policy_of(write.key), *attempts);
   }
@@ -122,22 +115,24 @@ void Writes::check_order(Step& step, OrderCheckAt it) {
     return resume(step, order_checks_.pop(it).write, leading);
   const Instant now = step.now.mono;
   if (write.deadline <= now)
-    return answer(step, Asker(order_checks_.pop(it).write),
-                  {Outcome::kUnknown, absl::StatusCode::kDeadlineExceeded,
-                   "an earlier attempt was written, but the replicas that answered cannot tell "
-                   "whether it came before or after another write of the key; try again, or read "
-                   "the key and write it with a new request id",
-                   leading.dot, leading.hlc, 0},
-                  true);
+    return replies_.answer(
+        step, WriteAsker(order_checks_.pop(it).write),
+        {Outcome::kUnknown, absl::StatusCode::kDeadlineExceeded,
+         "an earlier attempt was written, but the replicas that answered cannot tell "
+         "whether it came before or after another write of the key; try again, or read "
+         "the key and write it with a new request id",
+         leading.dot, leading.hlc, 0},
+        true);
   if (verdict == RetryOrder::Verdict::kWriteAgain) {
-    if (coordinator_here(write.partition) != nullptr && !is_skewed_for(step.now, write.key))
+    if (coordinator_here(peer_states_, replicas_, write.partition) != nullptr &&
+        !is_skewed_for(peer_states_, step.now, write.key))
       return write_again(step, order_checks_.pop(it), *attempts);
     // Another replica can do it, once it knows the request.
     for (const auto& [peer, clock] : here.peers())
       step.outbox.exchanges.emplace_back(write.partition, peer);
-    return reject(step, order_checks_.pop(it).write, absl::StatusCode::kUnavailable,
-                  absl::StrCat(peer_states_.ring.node_id(peer_states_.self),
-                               " cannot order this write now; try another node"));
+    return replies_.reject(step, order_checks_.pop(it).write, absl::StatusCode::kUnavailable,
+                           absl::StrCat(peer_states_.ring.node_id(peer_states_.self),
+                                        " cannot order this write now; try another node"));
   }
   if (check.deadline > now) return;
   KV_MARK(kRetryOrderAsked);
@@ -152,8 +147,9 @@ void Writes::check_order(Step& step, OrderCheckAt it) {
 }
 
 // Makes a new attempt that replaces the earlier ones, with a timestamp above those of a quorum.
-void Writes::write_again(Step& step, OrderCheck check, const std::vector<StoredRequest>& attempts) {
-  Task& write = check.write;
+void KnownRequests::write_again(Step& step, OrderCheck check,
+                                const std::vector<StoredRequest>& attempts) {
+  WriteTask& write = check.write;
   const std::string key = write.key;
   Token seen = write.token.value_or(Token{check.order.versions(), Hlc{}});
   for (const StoredRequest& each : attempts) seen.context.add(each.dot);
@@ -162,13 +158,29 @@ void Writes::write_again(Step& step, OrderCheck check, const std::vector<StoredR
   write.attempt = describe_attempt(peer_states_, write);
   write.attempt.follows = check.order.latest();
   write.after = std::max(write.after, write.attempt.follows);
-  const auto made = issue(step, write);
-  if (!made.ok()) return reject_failed(step, write, made.status());
+  const auto made = pending_.issue(step, write);
+  if (!made.ok()) return replies_.reject_failed(step, write, made.status());
   KV_MARK(kRetryOrderedAgain);
   // The earlier attempts are no lost writes, whichever version they have lost to.
   for (const StoredRequest& each : attempts)
-    retract(step, write.partition, {key, each.dot, each.hlc, Clock{each.dot}});
-  wait_for(step, {Asker(write), made->hlc, own_quorum(write), write.deadline}, made->dot);
+    pending_.retract(step, write.partition, {key, each.dot, each.hlc, Clock{each.dot}});
+  pending_.wait_for(
+      step, {WriteAsker(write), made->hlc, pending_.own_quorum(write), write.deadline}, made->dot);
+}
+
+void KnownRequests::on_new_ring(Step& step, const std::set<Partition>& changed) {
+  std::vector<std::uint64_t> moved;
+  for (const auto& [number, check] : order_checks_)
+    if (changed.contains(check.write.partition)) moved.push_back(number);
+  for (const std::uint64_t number : moved)
+    route_again_(step, order_checks_.pop(order_checks_.find(number)).write);
+}
+
+void KnownRequests::expire(Step& step) {
+  const Instant now = step.now.mono;
+  for (auto it = order_checks_.first_due(now); it != order_checks_.end();
+       it = order_checks_.first_due(now))
+    check_order(step, it);
 }
 
 }  // namespace kv

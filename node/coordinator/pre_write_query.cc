@@ -204,10 +204,12 @@ PreWriteQuery::Verdict PreWriteQuery::verdict(const Replica& here, Instant now) 
     return has_time ? Verdict::kWait : Verdict::kTooFew;
   if (!have_processed(here, required_dots_))
     return has_time && !silent_.empty() ? Verdict::kWait : Verdict::kStale;
-  if (silent_.empty() || now >= proceed_at_) return Verdict::kWrite;
-  const bool has_wanted =
-      !wants_all_ && has_states(here, wanted_) && have_processed(here, wanted_dots_);
-  return has_wanted ? Verdict::kWrite : Verdict::kWait;
+  return now >= proceed_at_ || has_wanted_answers(here) ? Verdict::kWrite : Verdict::kWait;
+}
+
+bool PreWriteQuery::has_wanted_answers(const Replica& here) const {
+  return silent_.empty() ||
+         (!wants_all_ && has_states(here, wanted_) && have_processed(here, wanted_dots_));
 }
 
 absl::StatusOr<std::optional<ObservedKey>> PreWriteQuery::observe(const Replica& here,

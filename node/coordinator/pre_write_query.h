@@ -52,6 +52,8 @@ class PreWriteQuery {
     kStale,    // reject: the replicas that answered lack writes that the session has seen
   };
   Verdict verdict(const Replica& here, Instant now) const;
+  // False if the verdict is kWrite only because the time to wait for further answers has run out.
+  bool has_wanted_answers(const Replica& here) const;
 
   // A node of an older release that holds versions which are not here. It does not describe them.
   NodeIndex peer_ahead() const { return peer_ahead_.value(); }

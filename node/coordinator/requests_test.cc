@@ -137,8 +137,9 @@ TEST_F(RequestsAtAReplica, AnswerARetryByWhoIsKnownToHaveTheWrite) {
   ASSERT_EQ(wanted.size(), 2U) << "what the others have is to be found out";
   EXPECT_EQ(wanted[0].first, kP);
   EXPECT_TRUE(start(write(9, Level::kAll)).replies.empty());
-  const Effects confirmed = node.step(
-      [&](Step& step) { writes.on_confirmed(step, node.node(1), kP, Clock{dot}, false); });
+  const Effects confirmed = node.step([&](Step& step) {
+    writes.acknowledgements().on_confirmed(step, node.node(1), kP, Clock{dot}, false);
+  });
   EXPECT_EQ(answer(confirmed, 8).acks, 2U) << "the two attempts wait side by side";
   node.replica().note_acknowledged(node.node(1), Clock{dot}, false);
   EXPECT_EQ(answer(start(write(10, Level::kQuorum)), 10).acks, 2U)
@@ -155,8 +156,9 @@ TEST_F(RequestsAtAReplica, AnswerARetryForTheDiskOnlyWhenItIsThere) {
   again.durability = Durability::kDisk;
   EXPECT_TRUE(start(again).replies.empty());
   EXPECT_TRUE(node.take_wants_sync());
-  const Effects synced =
-      node.step([&](Step& step) { writes.on_confirmed(step, node.node(0), kP, Clock{dot}, true); });
+  const Effects synced = node.step([&](Step& step) {
+    writes.acknowledgements().on_confirmed(step, node.node(0), kP, Clock{dot}, true);
+  });
   EXPECT_EQ(answer(synced, 8).outcome, Outcome::kApplied);
   node.replica().note_durable(Clock{dot});
   again.id = 9;

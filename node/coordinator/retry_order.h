@@ -1,7 +1,7 @@
 // Decides whether a retry may be answered for an earlier attempt, where the latest write wins.
 //
 // A first attempt takes its timestamp from one clock, and learns from the acknowledgements whether it
-// has lost to an earlier write (reorder.cc). If its coordinator stalls or dies, nobody finishes that
+// has lost to an earlier write (pending_writes.cc). If its coordinator stalls or dies, nobody finishes that
 // check. The retry must then write the value again, but only if the attempt has lost to a write that
 // came before the request. It must not undo a write that came after it.
 //

@@ -1,12 +1,12 @@
 #include "node/coordinator/writes.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/resolution/sums.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -14,20 +14,6 @@ namespace {
 
 // The time for an exchange with another replica: a round trip or two.
 constexpr std::int64_t kCatchUpUs = 5'000;
-
-// A client's delete of a counter is to remove what its token has seen, and nothing else. A sum can
-// only be removed as a whole.
-absl::Status check_counter_delete(const Replica& replica, const storage::View& view,
-                                  const KeyWrite& write, const ObservedKey* observed) {
-  if (write.value.has_value() || !write.token.has_value() || !storage::policy_of(write.key).adds())
-    return absl::OkStatus();
-  const auto object = observed != nullptr ? observed->object : replica.read(view, write.key);
-  if (!object.ok()) return object.status();
-  if (!is_seen_in_part(object->versions, write.token->context)) return absl::OkStatus();
-  return absl::AbortedError(
-      "the counter has changed since the token was read, and the later increments cannot be kept "
-      "apart; read it again, or delete it without a token");
-}
 
 // True if the write is decided by a value of which only this node's clock says that it has expired.
 bool turns_on_expiry(const Replica& replica, const Transaction& tx, const KeyWrite& write) {
@@ -55,9 +41,7 @@ WriteAnswer with_state(WriteAnswer answer, const KeyWrite& write) {
 // then the first one, although its client has not said so. LOCAL does not ask other regions.
 bool is_new_to_all(const PeerStates& peer_states, const Replica& here, const ClientWrite& write,
                    const PreWriteQuery& query) {
-  // At the beginning of time no wait has run out, so only the answers can end the query.
-  const bool has_all_answers = query.verdict(here, Instant{}) == PreWriteQuery::Verdict::kWrite;
-  return has_all_answers && write.level != Level::kLocal &&
+  return query.has_wanted_answers(here) && write.level != Level::kLocal &&
          peer_states.count_reachable(write.partition) ==
              peer_states.ring.replicas(write.partition).size();
 }
@@ -68,10 +52,13 @@ Writes::Writes(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc,
                std::size_t max_pending, RequestLimits requests)
     : peer_states_(peer_states),
       replicas_(replicas),
-      hlc_(hlc),
       max_pending_(max_pending),
       request_limits_(requests),
-      router_(router) {}
+      router_(router),
+      replies_(peer_states),
+      pending_(peer_states, replicas, hlc),
+      known_(peer_states, replicas, router, pending_, requests.window_ms,
+             std::bind_front(&Writes::retry, this)) {}
 
 void Writes::start(Step& step, ClientWrite asked) {
   Task write{std::move(asked)};
@@ -82,13 +69,9 @@ void Writes::start(Step& step, ClientWrite asked) {
                        storage::policy_of(write.key).first_wins();
   if (KV_PLANTED(kFirstAnywhere)) must_be_first = false;
   if (must_be_first && write.condition == Condition::kAlways) write.condition = Condition::kAbsent;
-  if (reject_if_late(step, write) || !has_capacity(step, write) || answer_known(step, write))
+  if (reject_if_late(step, write) || !has_capacity(step, write) || known_.answer(step, write))
     return;
   if (reaches_enough(step, write)) router_.route(step, *this, std::move(write));
-}
-
-bool Writes::is_skewed_for(Now now, const std::string& key) const {
-  return storage::policy_of(key).is_ordered() && peer_states_.clocks.is_off(now);
 }
 
 // Who can be asked to, the best first: this node, for nobody is nearer, unless all nodes must
@@ -105,9 +88,9 @@ Candidates Writes::candidates(const Step& step, const Task& write) const {
   bool decides = write.condition != Condition::kAlways;
   if (KV_PLANTED(kConditionAnywhere)) decides = false;
   const auto here = replicas_.find(partition);
-  const Replica* const own = coordinator_here(partition);
+  const Replica* const own = coordinator_here(peer_states_, replicas_, partition);
   const bool catching_up = own != nullptr && own->is_catching_up();
-  const bool skewed = is_skewed_for(now, key);
+  const bool skewed = is_skewed_for(peer_states_, now, key);
   const bool corrupt = is_corrupt_here(partition);
   if (own != nullptr && !catching_up && !skewed && !corrupt && !decides) return {peer_states_.self};
   std::vector<NodeIndex> nodes = peer_states_.reachable(partition);
@@ -132,32 +115,18 @@ Candidates Writes::candidates(const Step& step, const Task& write) const {
   return {nodes.begin(), nodes.end()};
 }
 
-// One that the partition is coming to, or has left, only confirms.
-const Replica* Writes::coordinator_here(Partition partition) const {
-  const auto here = replicas_.find(partition);
-  const bool is_one =
-      here != replicas_.end() && peer_states_.ring.is_replica(partition, peer_states_.self);
-  return is_one ? &here->second : nullptr;
-}
-
 bool Writes::is_corrupt_here(Partition partition) const {
-  const Replica* const here = coordinator_here(partition);
+  const Replica* const here = coordinator_here(peer_states_, replicas_, partition);
   return here != nullptr && here->is_corrupt();
-}
-
-void Writes::reject_corrupt(Step& step, const Task& write) {
-  reject(step, write, absl::StatusCode::kUnavailable,
-         absl::StrCat("the replica at ", peer_states_.ring.node_id(peer_states_.self),
-                      " is corrupt and serves no requests, and too few others are reachable"));
 }
 
 void Writes::reject_skewed(Step& step, const Task& write) {
   KV_MARK(kSkewRefused);
-  reject(step, write, absl::StatusCode::kUnavailable,
-         absl::StrCat(peer_states_.clock_off(step.now),
-                      ", so it orders no writes in buckets of policy ",
-                      std::string(storage::policy_of(write.key).name()),
-                      "; set its clock, or write through another node"));
+  replies_.reject(step, write, absl::StatusCode::kUnavailable,
+                  absl::StrCat(peer_states_.clock_off(step.now),
+                               ", so it orders no writes in buckets of policy ",
+                               std::string(storage::policy_of(write.key).name()),
+                               "; set its clock, or write through another node"));
 }
 
 bool Writes::has_capacity(Step& step, const Task& write) {
@@ -165,15 +134,16 @@ bool Writes::has_capacity(Step& step, const Task& write) {
       write.partition != peer_states_.ring.catalog()) {
     // Another replica may have disk space.
     const bool forwarded = write.route.from.has_value();
-    reject(step, write,
-           forwarded ? absl::StatusCode::kUnavailable : absl::StatusCode::kResourceExhausted,
-           absl::StrCat("the node could not write: ", low_disk_));
+    replies_.reject(
+        step, write,
+        forwarded ? absl::StatusCode::kUnavailable : absl::StatusCode::kResourceExhausted,
+        absl::StrCat("the node could not write: ", low_disk_));
     return false;
   }
   if (KV_PLANTED(kPendingUnbounded)) return true;
   if (pending() < max_pending_) return true;
   KV_MARK(kOverloaded);
-  reject(
+  replies_.reject(
       step, write, absl::StatusCode::kResourceExhausted,
       absl::StrCat(max_pending_, " writes are in progress at ",
                    peer_states_.ring.node_id(peer_states_.self), ", the limit; try again later"));
@@ -186,11 +156,12 @@ bool Writes::reaches_enough(Step& step, const Task& write) {
   // A corrupt replica confirms nothing.
   if (peer_states_.reaches_enough(level, partition, !is_corrupt_here(partition))) return true;
   if (peer_states_.reaches_enough(level, partition)) {
-    reject_corrupt(step, write);
+    replies_.reject_corrupt(step, write);
     return false;
   }
   KV_MARK(kWriteRefused);
-  reject(step, write, absl::StatusCode::kUnavailable, peer_states_.too_few(partition, level));
+  replies_.reject(step, write, absl::StatusCode::kUnavailable,
+                  peer_states_.too_few(partition, level));
   return false;
 }
 
@@ -200,10 +171,10 @@ bool Writes::reject_if_late(Step& step, const Task& write) {
   // By a clock that was set since the sender looked, it may only seem so: then another replica
   // takes it.
   const bool forwarded = write.route.from.has_value();
-  reject(step, write,
-         forwarded ? absl::StatusCode::kUnavailable : absl::StatusCode::kDeadlineExceeded,
-         absl::StrCat("the request's deadline passed before ",
-                      peer_states_.ring.node_id(peer_states_.self), " could write"));
+  replies_.reject(step, write,
+                  forwarded ? absl::StatusCode::kUnavailable : absl::StatusCode::kDeadlineExceeded,
+                  absl::StrCat("the request's deadline passed before ",
+                               peer_states_.ring.node_id(peer_states_.self), " could write"));
   return true;
 }
 
@@ -216,7 +187,8 @@ void Writes::execute(Step& step, Task write) {
   // ended long ago, and no other replica takes part in the write that could tell it so.
   if (!here.is_in_sync() && !here.is_corrupt() &&
       peer_states_.ring.replicas(write.partition).size() == 1)
-    return reject(step, write, absl::StatusCode::kUnavailable, peer_states_.being_rebuilt());
+    return replies_.reject(step, write, absl::StatusCode::kUnavailable,
+                           peer_states_.being_rebuilt());
   if (write.condition != Condition::kAlways) {
     if (const auto deciding = peer_states_.still_deciding(here); deciding.has_value()) {
       KV_MARK(kDecisionHandedOver);
@@ -245,7 +217,7 @@ void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
 }
 
 void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answer) {
-  if (answer.order.has_value()) return on_order_answer(step, from, answer);
+  if (answer.order.has_value()) return known_.on_order_answer(step, from, answer);
   const auto it = pre_writes_.find(answer.request);
   if (it == pre_writes_.end() || !it->second.query.has_value()) return;
   if (!answer.known) {
@@ -255,7 +227,7 @@ void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answ
     return;
   }
   Task write = pre_writes_.pop(it).write;
-  if (answer_known(step, write)) return;  // it has come here meanwhile
+  if (known_.answer(step, write)) return;  // it has come here meanwhile
   KV_MARK(kRequestElsewhere);
   write.known_at = from;
   router_.send(step, *this, std::move(write), from);
@@ -276,8 +248,8 @@ bool Writes::try_finish_query(Step& step, PreWriteAt it) {
 }
 
 bool Writes::can_still_write(Step& step, const Task& write) {
-  if (answer_known(step, write) || !reaches_enough(step, write)) return false;
-  if (!is_skewed_for(step.now, write.key)) return true;
+  if (known_.answer(step, write) || !reaches_enough(step, write)) return false;
+  if (!is_skewed_for(peer_states_, step.now, write.key)) return true;
   reject_skewed(step, write);
   return false;
 }
@@ -289,7 +261,7 @@ void Writes::act_on_verdict(Step& step, Task write, const PreWriteQuery& query) 
     case PreWriteQuery::Verdict::kCatchUp:
       return catch_up(step, std::move(write), query.peer_ahead());
     case PreWriteQuery::Verdict::kStale:
-      return reject(
+      return replies_.reject(
           step, write, absl::StatusCode::kUnavailable,
           absl::StrCat("stale: the session has seen writes that no replica asked from ",
                        peer_states_.ring.node_id(peer_states_.self),
@@ -297,10 +269,11 @@ void Writes::act_on_verdict(Step& step, Task write, const PreWriteQuery& query) 
                        "session if they were lost with a disk"));
     case PreWriteQuery::Verdict::kWait:
     case PreWriteQuery::Verdict::kTooFew:
-      return reject(step, write, absl::StatusCode::kUnavailable,
-                    absl::StrCat("this write must first read the key at ", to_string(write.level),
-                                 ", and too few in-sync replicas answered in time; try again, "
-                                 "with a longer timeout or a lower level"));
+      return replies_.reject(
+          step, write, absl::StatusCode::kUnavailable,
+          absl::StrCat("this write must first read the key at ", to_string(write.level),
+                       ", and too few in-sync replicas answered in time; try again, "
+                       "with a longer timeout or a lower level"));
   }
 }
 
@@ -310,7 +283,7 @@ bool Writes::postpone(Step& step, Task write, const std::string& why) {
   if (has_time)
     pre_writes_.add(router_.next_number(), {std::move(write), std::nullopt, again});
   else
-    reject(step, write, absl::StatusCode::kUnavailable, why);
+    replies_.reject(step, write, absl::StatusCode::kUnavailable, why);
   return has_time;
 }
 
@@ -347,7 +320,7 @@ bool Writes::await_clocks(Step& step, Task& write) {
   if (has_peer)
     postpone(step, std::move(write), why);
   else
-    reject(step, write, absl::StatusCode::kUnavailable, why);
+    replies_.reject(step, write, absl::StatusCode::kUnavailable, why);
   return true;
 }
 
@@ -355,17 +328,17 @@ void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   const auto it = replicas_.find(write.partition);
   KV_CHECK(it != replicas_.end(), "only a replica of the partition writes here");
   if (reject_if_late(step, write)) return;
-  if (it->second.is_corrupt()) return reject_corrupt(step, write);
+  if (it->second.is_corrupt()) return replies_.reject_corrupt(step, write);
   if (it->second.is_paused(write.key)) return await_installation(step, std::move(write));
   bool can_decide = write.condition == Condition::kAlways || it->second.is_in_sync();
   if (KV_PLANTED(kUnfitServes)) can_decide = true;
   if (!can_decide)
-    return reject(step, write, absl::StatusCode::kUnavailable,
-                  absl::StrCat("the replica at ", peer_states_.being_rebuilt(),
-                               ", so it cannot tell whether the condition holds"));
+    return replies_.reject(step, write, absl::StatusCode::kUnavailable,
+                           absl::StrCat("the replica at ", peer_states_.being_rebuilt(),
+                                        ", so it cannot tell whether the condition holds"));
   if (write.request.has_value() && it->second.requests().size() >= request_limits_.most) {
     KV_MARK(kRequestsFull);
-    return reject(
+    return replies_.reject(
         step, write, absl::StatusCode::kResourceExhausted,
         absl::StrCat("the key's partition remembers ", it->second.requests().size(),
                      " writes with a request id, the limit; try again later, or without"));
@@ -385,97 +358,14 @@ void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   if (may_be_superseded(write) && !query.has_read_at_level()) again = write;
   const auto observed = query.observe(it->second, step.tx, write);
   const auto made = observed.ok()
-                        ? issue(step, write, observed->has_value() ? &**observed : nullptr)
+                        ? pending_.issue(step, write, observed->has_value() ? &**observed : nullptr)
                         : observed.status();
-  if (!made.ok()) return reject_failed(step, write, made.status());
+  if (!made.ok()) return replies_.reject_failed(step, write, made.status());
   if (again.has_value()) again->expires_ms = made->expires.ms;
-  wait_for(step, {Asker(write), made->hlc, own_quorum(write), write.deadline, std::move(again)},
-           made->dot);
-}
-
-void Writes::reject_failed(Step& step, const Task& write, const absl::Status& why) {
-  if (is_refusal(why.code())) return reject(step, write, why.code(), std::string(why.message()));
-  step.effects.warnings.push_back(absl::StrCat("write: ", why.ToString()));
-  reject(step, write,
-         absl::IsDataLoss(why) ? absl::StatusCode::kUnavailable : absl::StatusCode::kInternal,
-         absl::StrCat("the replica could not read the key: ", why.message()));
-}
-
-absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write, const ObservedKey* observed) {
-  const Hlc of_token = write.token.has_value() ? write.token->hlc : Hlc{};
-  Replica& replica = replicas_.at(write.partition);
-  const absl::Status exact = check_counter_delete(replica, step.tx.view, write, observed);
-  if (!exact.ok()) return exact;
-  Clock seen_elsewhere;
-  if (!write.session.empty() && !write.token.has_value() &&
-      storage::policy_of(write.key).is_ordered())
-    seen_elsewhere = write.session.minus(replica.clock());
-  KeyWrite& taken = write;
-  auto delta = replica.write(step.tx, hlc_, std::move(taken), observed);
-  if (!delta.ok()) return delta.status();
-  if (delta->predecessors.has_value()) step.outbox.unfenced.push_back(write.partition);
-  Version made{delta->version.dot, delta->version.hlc, {}, delta->version.expires};
-  delta->wants_durable = write.durability == Durability::kDisk;
-  if (KV_PLANTED(kPushedTimeOff) && made.dot.counter % 8 == 0) ++delta->version.hlc.bits;
-  if (KV_PLANTED(kPushedExpiryOff) && delta->version.expires.ms > 0 &&
-      !storage::policy_of(delta->key).is_ordered())
-    ++delta->version.expires.ms;
-  if (KV_PLANTED(kExpiryForgotten)) delta->version.expires = {};
-  step.outbox.wants_sync |= delta->wants_durable;
-  delta->answered = own_quorum(write).suffices();
-  delta->is_bulk = write.is_bulk;
-  delta->goes_to_all = write.level == Level::kQuorum || write.level == Level::kAll;
-  if (!seen_elsewhere.empty())
-    retract(step, write.partition, {delta->key, made.dot, made.hlc, std::move(seen_elsewhere)});
-  step.outbox.pushes.emplace_back(write.partition, *std::move(delta));
-  if (KV_PLANTED(kReplyTellsOldTime) && of_token > Hlc{}) made.hlc = of_token;
-  return made;
-}
-
-// Effects are executed in order: by the time anybody hears of what was written here, the commit has
-// been made.
-Quorum Writes::own_quorum(const ClientWrite& write) const {
-  Quorum quorum = peer_states_.quorum(write.partition, write.level, write.durability);
-  if (KV_PLANTED(kDurableAtOnce)) quorum.acknowledge(peer_states_.self, Durability::kDisk);
-  quorum.acknowledge(peer_states_.self);
-  return quorum;
-}
-
-// Answers once the quorum suffices, or at the deadline.
-void Writes::wait_for(Step& step, Pending pending, Dot dot) {
-  const WriteResult result{Outcome::kApplied, absl::StatusCode::kOk, "", dot,
-                           pending.hlc,       pending.quorum.acks()};
-  const bool is_final = pending.quorum.suffices();
-  answer(step, pending.asker, result, is_final);
-  if (!is_final) pending_.add({dot, next_pending_++}, std::move(pending));
-}
-
-// Answers the write if it has enough acknowledgements. Returns the next one.
-Writes::PendingAt Writes::settle(Step& step, PendingAt it) {
-  const auto next = std::next(it);
-  if (!it->second.quorum.suffices()) return next;
-  const Dot dot = it->first.first;
-  const Pending done = pending_.pop(it);
-  Clock overwritten;
-  for (const auto& [node, replaced] : done.overwritten)
-    if (done.quorum.has(node)) overwritten.join(replaced);
-  if (!overwritten.empty())
-    retract(step, done.asker.partition, {done.again->key, dot, done.hlc, std::move(overwritten)});
-  answer(step, done.asker,
-         {Outcome::kApplied, absl::StatusCode::kOk, "", dot, done.hlc, done.quorum.acks()}, true);
-  return next;
-}
-
-void Writes::retract(Step& step, Partition partition, Retraction retraction) {
-  const auto here = replicas_.find(partition);
-  if (here == replicas_.end() || here->second.is_corrupt()) return;
-  const absl::Status status = here->second.retract_conflicts(step.tx, retraction);
-  if (!status.ok())
-    step.effects.warnings.push_back(absl::StrCat("conflict journal: ", status.ToString()));
-  Envelope::Recipients peers;
-  for (const auto& [peer, clock] : here->second.peers())
-    if (peer_states_.is_up(peer)) peers.push_back(peer);
-  if (!peers.empty()) step.effects.send(std::move(peers), partition, std::move(retraction), true);
+  pending_.wait_for(
+      step,
+      {WriteAsker(write), made->hlc, pending_.own_quorum(write), write.deadline, std::move(again)},
+      made->dot);
 }
 
 ForwardRequest Writes::message(const Task& write, const RequestHeader& header) {
@@ -494,20 +384,22 @@ void Writes::on_forward_request(Step& step, NodeIndex from, Partition partition,
       {std::move(request.write), request.request, partition, arrival->deadline, request.asked},
       {from}};
   const std::string& self = peer_states_.ring.node_id(peer_states_.self);
-  if (coordinator_here(partition) == nullptr) {  // any more: the sender is about to hear of it
+  if (coordinator_here(peer_states_, replicas_, partition) ==
+      nullptr) {  // any more: the sender is about to hear of it
     KV_MARK(kForwardedPast);
-    return reject(step, write, absl::StatusCode::kUnavailable,
-                  absl::StrCat("the key has left ", self));
+    return replies_.reject(step, write, absl::StatusCode::kUnavailable,
+                           absl::StrCat("the key has left ", self));
   }
   // A new topology has separated the two. The replicas here are not those that its client reads.
   if (write.level == Level::kLocal && !peer_states_.is_near(from))
-    return reject(step, write, absl::StatusCode::kUnavailable,
-                  absl::StrCat(self, " is in another region"));
+    return replies_.reject(step, write, absl::StatusCode::kUnavailable,
+                           absl::StrCat(self, " is in another region"));
   if (arrival->is_stale)
-    return reject(step, write, absl::StatusCode::kUnavailable, absl::StrCat(self, " stalled"));
-  if (!has_capacity(step, write) || answer_known(step, write) || !reaches_enough(step, write))
+    return replies_.reject(step, write, absl::StatusCode::kUnavailable,
+                           absl::StrCat(self, " stalled"));
+  if (!has_capacity(step, write) || known_.answer(step, write) || !reaches_enough(step, write))
     return;
-  if (is_skewed_for(step.now, write.key)) return reject_skewed(step, write);
+  if (is_skewed_for(peer_states_, step.now, write.key)) return reject_skewed(step, write);
   if (!reject_if_late(step, write)) execute(step, std::move(write));
 }
 
@@ -518,57 +410,50 @@ void Writes::on_forward_reply(Step& step, NodeIndex from, const ForwardReply& re
   if (!reply.final) {
     sent->dot = result.dot;
     sent->hlc = result.hlc;
-    return answer(step, Asker(*sent), result, false);
+    return replies_.answer(step, WriteAsker(*sent), result, false);
   }
   Task write = router_.finish<Writes>(reply.request);
   if (Router::classify(result) == Router::Verdict::kRejected)
     return router_.on_rejected(step, *this, std::move(write), result.message);
-  answer(step, Asker(write), result, true, from);
+  replies_.answer(step, WriteAsker(write), result, true, from);
 }
 
 // Its first attempt may have arrived here meanwhile.
 void Writes::retry(Step& step, Task write) {
-  if (!answer_known(step, write)) router_.route(step, *this, std::move(write));
+  if (!known_.answer(step, write)) router_.route(step, *this, std::move(write));
 }
 
 void Writes::fail(Step& step, const Task& write, Outcome outcome) {
   const Route& route = write.route;
   if (outcome == Outcome::kUnknown)
-    return answer(
-        step, Asker(write),
+    return replies_.answer(
+        step, WriteAsker(write),
         {outcome, absl::StatusCode::kDeadlineExceeded,
          absl::StrCat("the write was forwarded, and ", route.why, "; it may still take effect"),
          write.dot, write.hlc, write.dot.counter > 0 ? 1U : 0U},
         true, route.at);
   if (!route.why.empty())
-    return answer(step, Asker(write),
-                  {outcome, absl::StatusCode::kUnavailable, route.why, {}, {}, 0}, true, route.at);
+    return replies_.answer(step, WriteAsker(write),
+                           {outcome, absl::StatusCode::kUnavailable, route.why, {}, {}, 0}, true,
+                           route.at);
   if (reject_if_late(step, write)) return;
   if (write.level == Level::kLocal && !reaches_enough(step, write)) return;
-  if (is_corrupt_here(write.partition)) return reject_corrupt(step, write);
+  if (is_corrupt_here(write.partition)) return replies_.reject_corrupt(step, write);
   reject_skewed(step, write);
 }
 
 void Writes::on_new_ring(Step& step, const std::set<Partition>& changed) {
-  std::erase_if(reorders_,
-                [&](const PendingReorder& reorder) { return changed.contains(reorder.partition); });
-  for (auto it = pending_.begin(); it != pending_.end();) it = settle(step, it);
+  pending_.on_new_ring(step, changed);
   std::vector<std::uint64_t> moved;
   for (const auto& [number, pre_write] : pre_writes_)
     if (changed.contains(pre_write.write.partition)) moved.push_back(number);
-  for (const std::uint64_t number : moved) {
-    Task write = pre_writes_.pop(pre_writes_.find(number)).write;
-    if (!answer_known(step, write)) router_.route(step, *this, std::move(write));
-  }
-  moved.clear();
-  for (const auto& [number, check] : order_checks_)
-    if (changed.contains(check.write.partition)) moved.push_back(number);
   for (const std::uint64_t number : moved)
-    retry(step, order_checks_.pop(order_checks_.find(number)).write);
+    retry(step, pre_writes_.pop(pre_writes_.find(number)).write);
+  known_.on_new_ring(step, changed);
 }
 
 void Writes::on_peer_down(Step& step, NodeIndex peer) {
-  std::erase_if(reorders_, [&](const PendingReorder& reorder) { return reorder.node == peer; });
+  pending_.on_peer_down(peer);
   for (auto next = pre_writes_.begin(); next != pre_writes_.end();) {
     const auto it = next++;
     if (!it->second.query.has_value()) continue;
@@ -590,41 +475,8 @@ void Writes::expire(Step& step) {
     if (!try_finish_query(step, it))
       pre_writes_.set_deadline(it, it->second.query->send(step, it->first));
   }
-  for (auto it = order_checks_.first_due(now); it != order_checks_.end();
-       it = order_checks_.first_due(now))
-    check_order(step, it);
-  for (auto it = pending_.first_due(now); it != pending_.end(); it = pending_.first_due(now)) {
-    const Dot dot = it->first.first;
-    const Pending pending = pending_.pop(it);
-    KV_MARK(kWriteExpired);
-    Outcome outcome = Outcome::kUnknown;
-    bool is_final = true;
-    if (KV_PLANTED(kOkAtDeadline)) outcome = Outcome::kApplied;
-    if (KV_PLANTED(kNotAppliedAtDeadline)) outcome = Outcome::kNotApplied;
-    if (KV_PLANTED(kDeadlineForgotten)) is_final = false;
-    answer(
-        step, pending.asker,
-        {outcome, absl::StatusCode::kDeadlineExceeded,
-         absl::StrCat("written, but only ", pending.quorum.count(), " of the ",
-                      pending.quorum.needed(), " replicas that ", to_string(pending.quorum.level()),
-                      " needs confirmed it in time; it may still take effect"),
-         dot, pending.hlc, pending.quorum.acks()},
-        is_final);
-  }
-}
-
-void Writes::answer(Step& step, const Asker& asker, const WriteResult& result, bool final,
-                    std::optional<NodeIndex> coordinator) const {
-  if (asker.peer.has_value())
-    step.effects.send(*asker.peer, asker.partition, ForwardReply{asker.id, final, result});
-  else if (final)
-    step.effects.replies.push_back(
-        ClientWriteReply{asker.id, coordinator.value_or(peer_states_.self), result});
-}
-
-void Writes::reject(Step& step, const Task& write, absl::StatusCode code, const std::string& why) {
-  answer(step, Asker(write),
-         {Outcome::kNotApplied, code, absl::StrCat(why, "; not applied"), Dot{}, Hlc{}, 0}, true);
+  known_.expire(step);
+  pending_.expire(step);
 }
 
 }  // namespace kv

@@ -33,8 +33,9 @@ class Bench {
   }
   Effects confirm(std::size_t place, const Clock& dots, bool durable = false,
                   Partition partition = kP) {
-    return node.step(
-        [&](Step& step) { writes.on_confirmed(step, node.node(place), partition, dots, durable); });
+    return node.step([&](Step& step) {
+      writes.acknowledgements().on_confirmed(step, node.node(place), partition, dots, durable);
+    });
   }
   Effects expire() {
     return node.step([&](Step& step) {
@@ -233,7 +234,9 @@ class WritesThatAreOutdone : public WritesAtAReplica {
   static constexpr Dot kEarlier{Actor{0xb}, 7};
 
   Effects acknowledge(std::size_t place, const Ack& ack) {
-    return node.step([&](Step& step) { writes.on_acknowledged(step, node.node(place), kP, ack); });
+    return node.step([&](Step& step) {
+      writes.acknowledgements().on_acknowledged(step, node.node(place), kP, ack);
+    });
   }
   // The replica at `place` has an earlier write, whose time is greater.
   Effects outdone_at(std::size_t place, Dot dot, Hlc hlc) {
@@ -242,7 +245,7 @@ class WritesThatAreOutdone : public WritesAtAReplica {
   Effects exchange_with(std::size_t place, const Clock& stated) {
     return node.step([&](Step& step) {
       node.replica().note_peer(node.node(place), stated, {});
-      writes.on_exchanged(step, node.node(place), node.replica(), stated);
+      writes.acknowledgements().on_exchanged(step, node.node(place), node.replica(), stated);
     });
   }
   // Another client's write of the same key.

@@ -311,7 +311,7 @@ void Core::handle(Step& step, Synced&) {
   for (const auto& [partition, clock] : clocks) replicas_.at(partition).note_durable(clock);
   receiver_->on_durable(step, clocks);
   for (const auto& [partition, clock] : clocks) {
-    writes_.on_confirmed(step, peer_states_.self, partition, clock, true);
+    writes_.acknowledgements().on_confirmed(step, peer_states_.self, partition, clock, true);
     commands_.acknowledgements().on_confirmed(step, peer_states_.self, partition, clock, true);
   }
   strict_.on_synced();
@@ -404,7 +404,7 @@ absl::Status Core::deliver_to_replica(Step& step, NodeIndex from, Replica& repli
     replica.note_acknowledged(from, ack->dots, ack->durable);
     replication_->on_acknowledged(step, from, replica, ack->dots,
                                   !ack->is_repeated && !ack->durable);
-    writes_.on_acknowledged(step, from, replica.partition(), *ack);
+    writes_.acknowledgements().on_acknowledged(step, from, replica.partition(), *ack);
     commands_.on_acknowledged(step, from, replica.partition(), *ack);
     return absl::OkStatus();
   }
@@ -469,7 +469,7 @@ void Core::on_repair(Step& step, Partition partition, const Repair& repair) {
 void Core::confirm_known(Step& step, NodeIndex peer, const Replica& replica, const Clock& stated) {
   const PeerClock& known = replica.peers().at(peer);
   [[maybe_unused]] const std::size_t before = writes_.pending();
-  writes_.on_exchanged(step, peer, replica, stated);
+  writes_.acknowledgements().on_exchanged(step, peer, replica, stated);
   commands_.acknowledgements().on_confirmed(step, peer, replica.partition(), known.applied);
   commands_.acknowledgements().on_confirmed(step, peer, replica.partition(), known.durable, true);
   if (writes_.pending() < before) KV_MARK(kWriteConfirmedByExchange);
