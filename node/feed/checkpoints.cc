@@ -108,9 +108,10 @@ const Checkpoint* Checkpoints::passed_at(std::uint64_t position) const {
 std::optional<Checkpoints::Start> Checkpoints::start_for(const Cursor& cursor, Actor actor) const {
   for (auto one = all_.rbegin(); one != all_.rend(); ++one) {
     if (const Checkpoint::Replica* const replica = one->find(cursor.partition, actor)) {
-      const bool has_writes =
-          KV_PLANTED(kTakeoverSkipsWrites) || cursor.delivered.covers(replica->clock);
-      const bool has_expiries = KV_PLANTED(kTakeoverSkipsExpiry) || one->wall <= cursor.expired;
+      bool has_writes = cursor.delivered.covers(replica->clock);
+      bool has_expiries = one->wall <= cursor.expired;
+      if (KV_PLANTED(kTakeoverSkipsWrites)) has_writes = true;
+      if (KV_PLANTED(kTakeoverSkipsExpiry)) has_expiries = true;
       if (has_writes && has_expiries) return Start{one->before, replica->clock};
     }
     const auto empty = one->empty_replicas.find(cursor.partition);
