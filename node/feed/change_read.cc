@@ -110,7 +110,7 @@ CursorRefusal ChangeRead::attach(Cursor& cursor, bool is_last_resort, WallMs wal
 }
 
 CursorRefusal ChangeRead::take_over(Cursor& cursor, const storage::ReplicaState& replica) const {
-  const auto start = checkpoints_.start_for(cursor, replica.actor);
+  const auto start = checkpoints_.start_for(cursor, replica);
   if (!start.has_value()) return CursorRefusal::kTooOld;
   KV_MARK(kWatchTakenOver);
   // A state from here may undo the effects of dots that this replica lacks, so they come again.

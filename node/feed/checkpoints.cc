@@ -105,17 +105,22 @@ const Checkpoint* Checkpoints::passed_at(std::uint64_t position) const {
   return it == all_.rend() ? nullptr : &*it;
 }
 
-std::optional<Checkpoints::Start> Checkpoints::start_for(const Cursor& cursor, Actor actor) const {
+std::optional<Checkpoints::Start> Checkpoints::start_for(
+    const Cursor& cursor, const storage::ReplicaState& current) const {
   for (auto one = all_.rbegin(); one != all_.rend(); ++one) {
-    if (const Checkpoint::Replica* const replica = one->find(cursor.partition, actor)) {
+    if (const Checkpoint::Replica* const replica = one->find(cursor.partition, current.actor)) {
       bool has_writes = cursor.delivered.covers(replica->clock);
       bool has_expiries = one->wall <= cursor.expired;
       if (KV_PLANTED(kTakeoverSkipsWrites)) has_writes = true;
       if (KV_PLANTED(kTakeoverSkipsExpiry)) has_expiries = true;
       if (has_writes && has_expiries) return Start{one->before, replica->clock};
     }
+    // The caller checks that the log names every dot gained since. A full transfer adds dots to the
+    // clock only at its end, so that check proves nothing while the replica is still catching up.
+    if (is_catching_up(current)) continue;
     const auto empty = one->empty_replicas.find(cursor.partition);
-    if (empty != one->empty_replicas.end() && empty->second == actor) return Start{one->before, {}};
+    if (empty != one->empty_replicas.end() && empty->second == current.actor)
+      return Start{one->before, {}};
   }
   return std::nullopt;
 }

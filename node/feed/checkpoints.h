@@ -31,7 +31,7 @@ struct Checkpoint {
   std::uint64_t after = 0;
   WallMs wall{};                            // no later expiry is in the log before `before`
   std::map<Partition, Replica> replicas{};  // except those that are catching up
-  // Replicas that are catching up and hold nothing yet. Everything they get is logged after `before`.
+  // Replicas that are catching up, and whose clock is still empty.
   std::map<Partition, Actor> empty_replicas{};
   std::size_t bytes = 0;
 
@@ -57,7 +57,7 @@ class Checkpoints {
     Clock clock;  // of the replica at that position
   };
   // The latest known position before which this replica has logged nothing that the cursor lacks.
-  std::optional<Start> start_for(const Cursor& cursor, Actor actor) const;
+  std::optional<Start> start_for(const Cursor& cursor, const storage::ReplicaState& current) const;
 
   std::size_t size() const { return all_.size(); }
 

@@ -11,9 +11,8 @@ namespace kv {
 std::string encode_ttl_record(const TtlRecord& record) {
   std::string text(1, static_cast<char>(record.kind));
   const std::int64_t deadline_ms = record.is_delete() ? record.deleted_ms : record.deadline_ms;
-  const Hlc end = record.kind == TtlRecord::Kind::kDeleted ? record.deleted_since : record.end;
   absl::StrAppend(&text, " ", deadline_ms, " ", record.former_ms, " ", record.since.bits, " ",
-                  end.bits);
+                  record.end.bits);
   for (const Hlc origin : record.overrides) absl::StrAppend(&text, " ", origin.bits);
   return text;
 }
@@ -39,7 +38,6 @@ std::optional<TtlRecord> decode_ttl_record(std::string_view value) {
       std::max(record.since, record.end) >= kMaxHlc)
     return std::nullopt;
   if (record.is_delete()) std::swap(record.deleted_ms, record.deadline_ms);
-  if (record.kind == TtlRecord::Kind::kDeleted) std::swap(record.deleted_since, record.end);
   return record;
 }
 

@@ -7,7 +7,6 @@
 // Records of kind kEnded are written only from kEndedLivesFormat on.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -42,9 +41,6 @@ struct TtlRecord {
   // Of kDeleted and kEnded: the deadline that was running at the delete, or 0 if it is not recorded.
   // `former_ms` can be later. It takes the place of `deadline_ms` in the encoding.
   std::int64_t deleted_ms = 0;
-  // Of kDeleted: where the TTL with that deadline began, if that is after `since`. This happens if the
-  // delete removed several concurrent TTLs. It takes the place of `end` in the encoding.
-  Hlc deleted_since{};
 
   // The rest describes the version that holds the record, and is not encoded.
   char leaf = layout::kTtlField;
@@ -55,8 +51,6 @@ struct TtlRecord {
   bool is_delete() const { return kind == Kind::kDeleted || kind == Kind::kEnded; }
   // Returns `deleted_ms`, or an upper limit for it.
   std::int64_t deleted_deadline() const { return deleted_ms != 0 ? deleted_ms : former_ms; }
-  // Returns the timestamp of the oldest write that `deleted_deadline()` covers.
-  Hlc deleted_start() const { return std::max(since, deleted_since); }
 };
 
 std::string encode_ttl_record(const TtlRecord& record);

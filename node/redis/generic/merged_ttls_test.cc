@@ -299,18 +299,6 @@ TEST(Lifetime, ADeadlineThatWasShortenedBeforeADeleteDoesNotUndoAnExpiry) {
   EXPECT_EQ(horizon_ms(900), 30);
 }
 
-TEST(Lifetime, ADeletedTtlDoesNotKeepTheWritesOfAnOlderConcurrentOne) {
-  const auto at = [](std::int64_t ms) { return hlc_from_wall(WallMs{ms}); };
-  const TtlRecord passed{.deadline_ms = 60, .since = at(10)};
-  const TtlRecord deleted{.kind = TtlRecord::Kind::kDeleted,
-                          .former_ms = 900,
-                          .since = at(10),
-                          .deleted_ms = 900,
-                          .deleted_since = at(30)};
-  const std::vector records{passed, decode_ttl_record(encode_ttl_record(deleted)).value()};
-  EXPECT_EQ(lifetime_at(records, 100).horizon.wall_ms(), 30);
-}
-
 // In each history eu adds `late` under a TTL that ends at 1,060 s. Then us, which has not heard of
 // that, ends the key and creates it again.
 TEST(MergedTtls, AWriteBesideADeleteKeepsItsTtlThoughTheKeyIsCreatedAgain) {
