@@ -63,7 +63,7 @@ void add_passed_beside_deletes(Lifetime& life, const TtlRecord& passed, Hlc end,
   for (const TtlRecord& deleted : all) {
     const bool ended_before =
         deleted.kind == TtlRecord::Kind::kEnded && deleted.end <= passed.since;
-    if (!deleted.is_delete() || ended_before || deleted.deleted_start() >= end) continue;
+    if (!deleted.is_delete() || ended_before || deleted.since >= end) continue;
     if (former_deadline(deleted, all) <= now_ms) continue;
     // A deadline that had been shortened before the delete covers nothing here.
     if (deleted.deleted_deadline() <= now_ms) continue;
@@ -73,7 +73,7 @@ void add_passed_beside_deletes(Lifetime& life, const TtlRecord& passed, Hlc end,
       return is_successor && other.former_ms >= deleted.deleted_deadline();
     };
     if (std::ranges::any_of(all, has_shortened)) continue;
-    end = deleted.deleted_start();
+    end = deleted.since;
     deadline = {};
   }
   if (end == own_end || end > passed.since) add_passed(life, passed.since, end, deadline);

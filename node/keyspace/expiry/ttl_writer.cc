@@ -38,18 +38,35 @@ std::int64_t longest_known_deadline(KeyView& view) {
   return std::max(lifetime_at(records, view.cutoff_ms()).longest_ms, view.expires_ms());
 }
 
-// Stores the longest of the current TTLs in a kDeleted or kEnded record that replaces them.
-void record_deleted_ttl(KeyView& view, TtlRecord& deleted) {
-  if (view.keyspace().replica().voted_format() < kEndedLivesFormat) return;
-  Hlc start{};
-  for (const TtlRecord& record : view.ttls().records) {
-    const std::int64_t ms = record.is_delete() ? record.deleted_deadline() : record.deadline_ms;
-    if (ms < deleted.deleted_ms) continue;
-    start =
-        ms > deleted.deleted_ms ? record.deleted_start() : std::min(start, record.deleted_start());
-    deleted.deleted_ms = ms;
+std::int64_t running_deadline(const TtlRecord& record) {
+  return record.is_delete() ? record.deleted_deadline() : record.deadline_ms;
+}
+
+// Returns the value of TtlRecord::deleted_ms for a record that replaces the stored ones.
+std::int64_t deadline_at_delete(KeyView& view) {
+  if (view.keyspace().replica().voted_format() < kEndedLivesFormat) return 0;
+  std::int64_t ms = 0;
+  for (const TtlRecord& record : view.ttls().records) ms = std::max(ms, running_deadline(record));
+  return ms;
+}
+
+// A delete may remove concurrent TTLs of which the longest does not cover the oldest writes. Then
+// `deleted` is narrowed to that TTL, and the result is a second record for the writes before it.
+std::optional<TtlRecord> split_off_older_ttls(TtlRecord& deleted, std::span<const TtlRecord> all) {
+  if (deleted.kind != TtlKind::kDeleted || deleted.deleted_ms == 0) return std::nullopt;
+  Hlc start = kMaxHlc;
+  for (const TtlRecord& record : all)
+    if (running_deadline(record) == deleted.deleted_ms) start = std::min(start, record.since);
+  TtlRecord older{
+      .kind = TtlKind::kDeleted, .since = deleted.since, .overrides = deleted.overrides};
+  for (const TtlRecord& record : all) {
+    if (record.since >= start) continue;
+    older.deleted_ms = std::max(older.deleted_ms, running_deadline(record));
+    older.former_ms = std::max({older.former_ms, record.former_ms, record.deadline_ms});
   }
-  if (deleted.kind == TtlKind::kDeleted && start > deleted.since) deleted.deleted_since = start;
+  if (start <= deleted.since || older.deleted_ms == 0) return std::nullopt;
+  deleted.since = start;
+  return older;
 }
 
 }  // namespace
@@ -202,9 +219,11 @@ std::optional<TtlRecord> TtlWriter::ended_life(Hlc created) const {
   const Hlc since = std::max(life_.since.value_or(life_.deadline.since), life_.horizon);
   const std::int64_t former_ms = longest_known_deadline(view_);
   if (former_ms == 0 || created <= since) return std::nullopt;
-  TtlRecord ended{.kind = TtlKind::kEnded, .former_ms = former_ms, .since = since, .end = created};
-  record_deleted_ttl(view_, ended);
-  return ended;
+  return TtlRecord{.kind = TtlKind::kEnded,
+                   .former_ms = former_ms,
+                   .since = since,
+                   .end = created,
+                   .deleted_ms = deadline_at_delete(view_)};
 }
 
 bool TtlWriter::outlives(const TtlRecord& old, const TtlRecord& next) const {
@@ -222,8 +241,10 @@ absl::Status TtlWriter::replace_records(TtlRecord record) {
   if (!is_alone_ && life_.longest_ms > record.deadline_ms)
     record.former_ms = longest_known_deadline(view_);
   if (record.former_ms <= record.deadline_ms) record.former_ms = 0;
-  if (record.is_delete() && record.former_ms != 0 && !is_set_) record_deleted_ttl(view_, record);
+  if (record.is_delete() && record.former_ms != 0 && !is_set_)
+    record.deleted_ms = deadline_at_delete(view_);
   record.overrides = origins_to_override();
+  const std::optional<TtlRecord> older = split_off_older_ttls(record, stored_.records);
   bool is_needed = record.former_ms != 0 || record.deadline_ms != 0 ||
                    (record.kind == TtlKind::kSet && (!is_alone_ || !record.overrides.empty()));
   // A lazy delete of the key has hidden the stored records too.
@@ -252,8 +273,8 @@ absl::Status TtlWriter::replace_records(TtlRecord record) {
                                       std::exchange(replaced, {}));
     if (!status.ok()) return status;
   }
-  if (ended_.has_value()) {
-    const absl::Status status = store(*ended_, std::exchange(replaced, {}));
+  if (const std::optional<TtlRecord>& earlier = older.has_value() ? older : ended_) {
+    const absl::Status status = store(*earlier, std::exchange(replaced, {}));
     if (!status.ok()) return status;
   }
   if (is_needed) return store(record, std::move(replaced));

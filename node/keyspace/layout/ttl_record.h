@@ -4,7 +4,7 @@
 // a version of leaf `T`. Its value is text: the letter of the kind, then `deadline_ms`, `former_ms`,
 // `since`, `end` and the `overrides`, each after a space. Its Version::until says when garbage
 // collection looks at it.
-// Records of kind kEnded are written only from kEndedLivesFormat on.
+// Records of kind kEnded, and the field `deleted_ms`, are written only from kEndedLivesFormat on.
 #pragma once
 
 #include <cstdint>
