@@ -144,7 +144,8 @@ bool Run::must_serve_local(const Operation& operation) const {
   // A node that cannot check its clock rejects a write whose result depends on whether a value has
   // expired. A guess could replace a value that is alive.
   const bool depends_on_value =
-      operation.is_conditional || storage::policy_of(operation.key).first_wins();
+      operation.is_conditional ||
+      (action.kind == Kind::kPut && storage::policy_of(operation.key).first_wins());
   if (operation.is_clock_unchecked && depends_on_value &&
       !oracle_.expired_dots(operation.key).empty())
     return false;
@@ -173,6 +174,7 @@ void Run::check_local(const Operation& operation, const ClientReply& reply) {
   const auto was_just_set = [&](const Action& fault) {
     const std::int64_t ago_ms = operation.began.us / 1000 - fault.at_ms;
     return fault.kind == Kind::kClockJump && fault.node != operation.action.node &&
+           cluster_.is_replica(fault.node, operation.partition) &&
            cluster_.distance_us(fault.node, operation.action.node) == 0 &&
            fault.at_ms <= now_ms() && ago_ms <= 2 * plan_.cluster.heartbeat_interval_ms;
   };

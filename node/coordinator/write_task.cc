@@ -44,7 +44,7 @@ void WriteReplies::reject_failed(Step& step, const WriteTask& write,
   step.effects.warnings.push_back(absl::StrCat("write: ", why.ToString()));
   reject(step, write,
          absl::IsDataLoss(why) ? absl::StatusCode::kUnavailable : absl::StatusCode::kInternal,
-         absl::StrCat("the replica could not read the key: ", why.message()));
+         absl::StrCat("the replica could not read the key or its request id: ", why.message()));
 }
 
 }  // namespace kv

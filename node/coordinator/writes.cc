@@ -384,8 +384,8 @@ void Writes::on_forward_request(Step& step, NodeIndex from, Partition partition,
       {std::move(request.write), request.request, partition, arrival->deadline, request.asked},
       {from}};
   const std::string& self = peer_states_.ring.node_id(peer_states_.self);
-  if (coordinator_here(peer_states_, replicas_, partition) ==
-      nullptr) {  // any more: the sender is about to hear of it
+  // The partition has moved away, and the sender is about to hear of it.
+  if (coordinator_here(peer_states_, replicas_, partition) == nullptr) {
     KV_MARK(kForwardedPast);
     return replies_.reject(step, write, absl::StatusCode::kUnavailable,
                            absl::StrCat("the key has left ", self));

@@ -116,7 +116,8 @@ Answer RetryingClient::retry(Operation operation, const Answer& first) {
   if (must_wait) await_agreement();
   // Before the vote, a retry answers with the first dot even if the write was ordered again under a
   // second one, as in 0.4.0. A condition with that token is then rejected, and changes nothing.
-  if (is_unknown || (!operation.is_read() && !has_attempts())) answer.token.clear();
+  const bool is_by_time = operation.policy() == "lww" || operation.policy() == "register";
+  if (is_unknown || (is_by_time && !operation.is_read() && !has_attempts())) answer.token.clear();
   return answer;
 }
 
