@@ -79,7 +79,10 @@ void Run::check_scrub() {
   // It may take a whole pass, in which each object may be a range of its own.
   const auto objects = static_cast<std::int64_t>(cluster_.status(node).keys);
   const std::int64_t pass_ms = objects * (plan_.cluster.core.scrub.pause_ms + kRangeMs);
-  if (!cluster_.run_until(is_mended, kMendedWithinMs + pass_ms) || !cluster_.difference().empty())
+  // A replica may make a write of its own meanwhile, and objects are comparable only once it has spread.
+  if (!cluster_.run_until(is_mended, kMendedWithinMs + pass_ms) ||
+      !cluster_.run_until([&] { return cluster_.clocks_are_equal(); }, kMendedWithinMs) ||
+      !cluster_.difference().empty())
     violate(Check::kScrubMends,
             absl::StrCat(keys.size(), " objects of partition ", partition.value,
                          " were spoilt at n", node + 1, "; ", cluster_.difference()));
