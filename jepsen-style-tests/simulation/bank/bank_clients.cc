@@ -247,6 +247,11 @@ std::uint64_t BankClients::send(std::size_t node, Request request, Level level,
                   {.level = level, .start_us = cluster_.now().us},
                   expects_local_service_ && is_local && !plan_.bank->is_pinned,
                   std::move(request.on_reply)};
+  // A write that changes nothing waits until the earlier writes are as durable as it asks. Before the
+  // vote on kOrderFormat a primary cannot ask its region to sync, and learns of that by the next probe.
+  pending_[id].may_await_probe = level == Level::kLocal &&
+                                 plan_.bank->durability == Durability::kDisk &&
+                                 cluster_.shown_by(node, partition_).format() < kOrderFormat;
   if (say_)
     say_(absl::StrCat("n", node + 1, " #", id, " at ", to_string(level),
                       request.may_be_stale ? ", READONLY: " : ": ", words));
@@ -270,8 +275,10 @@ bool BankClients::on_reply(const ClientCommandReply& reply) {
   };
   if (say_) say_("  " + words());
   if (!has_failed && reply.wrote.counter > 0) primaries_[service.region] = service.node;
-  if (pending.needs_local_service &&
-      (has_failed || service.end_us - service.start_us >= 2 * plan_.cluster.region_delay_us))
+  const bool has_awaited_probe =
+      pending.may_await_probe && reply.wrote.counter == 0 && reply.acks > 1;
+  const bool is_slow = service.end_us - service.start_us >= 2 * plan_.cluster.region_delay_us;
+  if (pending.needs_local_service && (has_failed || (is_slow && !has_awaited_probe)))
     violate_(Check::kLocalServed, words());
   if (pending.on_reply) pending.on_reply(reply.reply, service);
   return true;

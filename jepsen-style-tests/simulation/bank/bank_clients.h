@@ -71,6 +71,7 @@ class BankClients {
     Ledger::Service service{};
     bool needs_local_service = false;
     OnReply on_reply{};
+    bool may_await_probe = false;  // If it changes nothing. See send().
   };
   using Operations = std::deque<history::Operation>;
 
