@@ -312,9 +312,12 @@ void Run::mend_and_rest() {
     violate(Check::kSkewGuarded, "all clocks agree, and some node still takes its own for off");
   check_sessions();
   if (strict_.has_value()) strict_->check_served(UINT32_MAX);
-  // Those reads may have found damage.
-  if (!cluster_.run_until([&] { return cluster_.is_quiet(); }, patience * kRestWithinMs))
-    violate(Check::kAtRest, "damage that was found at last is not mended");
+  // The reads of a check may find damage, and the next check needs whole replicas.
+  const auto await_repairs = [&] {
+    if (!cluster_.run_until([&] { return cluster_.is_quiet(); }, patience * kRestWithinMs))
+      violate(Check::kAtRest, "damage that was found at last is not mended");
+  };
+  await_repairs();
   for (const auto& [id, request] : requests_)
     if (request.refused == request.attempts && !request.value.empty())
       oracle_.not_applied(request.value);
@@ -323,6 +326,7 @@ void Run::mend_and_rest() {
   if (regional_.has_value()) say([judged = regional_->check_at_end()] { return judged; });
   if (bank_.has_value()) check_bank_at_end();
   if (strict_.has_value()) strict_->check_at_end();
+  await_repairs();
   oracle_.check_winners();
   oracle_.check_numbers();
   oracle_.check_counters();
