@@ -145,9 +145,12 @@ class Oracle {
     if (true_time_.has_value()) true_time_->on_event(node, shard, event);
     note_delta(node, event);
   }
-  // A full transfer may store the versions of its sender's stable dots before they enter the clock.
+  // A full transfer may store versions before their dots enter the clock: the stable ones, and from
+  // kStableDotsFormat on, any.
   void on_page(Partition partition, const SyncPage& page) {
-    if (page.full) deferrable_[partition].join(page.stable);
+    if (!page.full) return;
+    const bool defers_any = cluster_->ring().format() >= kStableDotsFormat;
+    deferrable_[partition].join(defers_any ? page.applied : page.stable);
   }
   // True if the key's context at the node names the dot, as the last commit has left it.
   bool is_in_context(std::size_t node, Partition partition, const std::string& key, Dot dot) {

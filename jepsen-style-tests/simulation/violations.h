@@ -25,7 +25,7 @@ namespace kv::sim {
     "a replica forgets a dot only with its disk; an acknowledged write stays while one of those "  \
     "that had it keeps its disk")                                                                  \
   X(kVersionNamed, "version-named",                                                                \
-    "a replica's clock names every version that it holds; the stable ones of a full transfer, "    \
+    "a replica's clock names every version that it holds; those of a full transfer, "              \
     "once all is at rest")                                                                         \
   X(kSameDotsSameObjects, "same-dots-same-objects",                                                \
     "replicas with the same dots hold the same versions")                                          \

@@ -239,6 +239,9 @@
   X(kTransferStartsOver, "an interrupted full transfer begins again at the first key")          \
   X(kStableDotsLogged, "a full transfer adds each version's dot to the clock and the log")      \
   X(kDeferredDotsForgotten, "versions of an unfinished full transfer never enter the clock")    \
+  X(kClockGapsUnbounded, "a full transfer adds a gap to the clock for each unstable version")   \
+  X(kDeferredDotsStable, "the dots that a full transfer adds at its end all count as stable")   \
+  X(kDeferredTombstoneStays, "a deferred tombstone that is not stable yet is never dropped")    \
   X(kContextsKept, "contexts that the clock covers are never stripped")                         \
   X(kAheadUnannounced, "what names a write that nobody has any more is left to differ")         \
   X(kJoinForgetsTheirClock, "a join takes no notice of what the sender knows to be gone")       \

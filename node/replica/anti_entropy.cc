@@ -163,10 +163,10 @@ absl::Status answer_full(const Replica& replica, const storage::View& view,
                          const SyncRequest& request, const PageLimits& limits, SyncPage& page) {
   if (replica.is_corrupt())  // The receiver would take every omitted object for deleted.
     return absl::UnavailableError("a corrupt replica does not know which keys it holds");
-  if (request.after.starts_with(kBehindAllKeys))
-    return answer_requests(replica, view, std::string_view(request.after).substr(1), limits, page);
   page.stable = replica.stable();
   if (KV_PLANTED(kStableDotsLogged)) page.stable = {};
+  if (request.after.starts_with(kBehindAllKeys))
+    return answer_requests(replica, view, std::string_view(request.after).substr(1), limits, page);
   const absl::Status status = replica.read_range(view, storage::next_key(request.after), "",
                                                  std::numeric_limits<std::size_t>::max(),
                                                  limits.bytes, page.items, page.more);

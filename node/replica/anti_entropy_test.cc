@@ -271,7 +271,7 @@ class FullTransfer : public testing::Test {
   }
 
   void finish() {
-    b_.change([&](Transaction&) { b_->finish_full_transfer(*target_); });
+    b_.change([&](Transaction&) { b_->finish_full_transfer(*target_, *target_); });
   }
 
   void expect_same(const std::string& key) {
@@ -368,7 +368,7 @@ TEST_F(FullTransfer, WhatItHasShownToBeGoneDoesNotComeBackBeforeItsEnd) {
   EXPECT_EQ(b_.value("k00"), std::nullopt);
   EXPECT_FALSE(b_.object("k00").context.empty()) << "until the clock says it";
   b_.change([&](Transaction& tx) {
-    b_->finish_full_transfer(page.applied);
+    b_->finish_full_transfer(page.applied, page.stable);
     EXPECT_TRUE(b_.strip_contexts(tx, 100).ok());
   });
   EXPECT_TRUE(b_.object("k00").empty());

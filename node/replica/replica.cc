@@ -406,6 +406,11 @@ void Replica::reindex(storage::WriteBatch& batch, std::string_view key, const Ob
   for (const WallMs at : old.drop_times) due_.erase(batch, key, at);
   for (const WallMs at : now.drop_times) due_.add(batch, key, at);
   for_each_dot(old.kept.minus(now.kept), [&](Dot dot) { log_.forget_kept(batch, dot); });
+  // A version whose dot was deferred has no log entry by which it would be found once it is stable.
+  if (KV_PLANTED(kDeferredTombstoneStays)) return;
+  for_each_dot(now.kept.intersect(before.context), [&](Dot dot) {
+    log_.keep(batch, dot, {true, std::string(key), {}});
+  });
 }
 
 std::string_view Replica::object_key(std::string_view key) {
@@ -862,16 +867,17 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   if (announced) tx.batch.announce(object_key(item.key), fresh);
 }
 
-absl::Status Replica::apply_page(Transaction& tx, const SyncPage& page,
-                                 const Transfers& transfers) {
+absl::Status Replica::apply_page(Transaction& tx, const SyncPage& page, const Transfers& transfers,
+                                 std::size_t max_clock_runs) {
   KV_CHECK(!is_installing(), "other pages wait until an installation has ended");
   // Before format 3, deletes of transactional keys go by the clock, so it must name their versions.
   const auto is_owned = [this](const Item& item) {
     return owner_ != nullptr && owner_->is_transactional(item.key);
   };
   const bool defers = page.full && std::ranges::none_of(page.items, is_owned);
+  const Clock& deferred = state_.clock.runs().size() > max_clock_runs ? page.applied : page.stable;
   absl::Status status =
-      apply_items(tx, page.items, transfers, page.applied, defers ? page.stable : Clock{});
+      apply_items(tx, page.items, transfers, page.applied, defers ? deferred : Clock{});
   if (status.ok()) status = apply_metadata(tx, page);
   if (KV_PLANTED(kTransferIgnoresAbsent)) return status;
   return status.ok() && page.full ? apply_absent(tx, page) : status;
@@ -909,12 +915,13 @@ absl::Status Replica::apply_absent(Transaction& tx, const SyncPage& page) {
   return absl::OkStatus();
 }
 
-void Replica::finish_full_transfer(const Clock& theirs) {
+void Replica::finish_full_transfer(const Clock& theirs, const Clock& stable) {
   const Clock fresh = theirs.minus(state_.clock);
   if (fresh.empty()) return;
   state_.clock.join(fresh);
   if (KV_PLANTED(kClockReplaced)) state_.clock = theirs;
   state_.pruned.join(fresh);
+  state_.cut.join(fresh.minus(stable));
   predecessors_.reset();
   mark_dirty();
 }
@@ -1022,8 +1029,7 @@ void Replica::keep_perishables(storage::WriteBatch& batch, std::string_view key,
 // Pages from the dot log have named all dots, so only a full transfer leaves any to add.
 void Replica::end_installation() {
   const storage::Installation ended = std::exchange(state_.installation, std::nullopt).value();
-  state_.cut.join(ended.clock.minus(state_.clock).minus(ended.stable));
-  finish_full_transfer(ended.clock);
+  finish_full_transfer(ended.clock, ended.stable);
   predecessors_.reset();
   if (ended.rolled_back.has_value() && owner_ != nullptr) owner_->on_rolled_back();
 }

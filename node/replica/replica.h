@@ -150,11 +150,13 @@ class Replica {
   // is not in the page loses the versions that the sender had seen. The dots of versions that are
   // stable at the sender enter the clock only with finish_full_transfer(): they arrive in key order,
   // so the clock would get a gap for nearly every key. Until then the objects' contexts name them.
-  absl::Status apply_page(Transaction& tx, const SyncPage& page, const Transfers& transfers = {});
+  // All other dots are deferred too if the clock already has more than `max_clock_runs` runs.
+  absl::Status apply_page(Transaction& tx, const SyncPage& page, const Transfers& transfers = {},
+                          std::size_t max_clock_runs = SIZE_MAX);
 
   // Ends a full transfer by adding `theirs`, the dots that the sender had at every page, to the
-  // clock. Those that no page named count as pruned.
-  void finish_full_transfer(const Clock& theirs);
+  // clock. Those that it lacked have no log entries, and count as cut unless they are in `stable`.
+  void finish_full_transfer(const Clock& theirs, const Clock& stable);
 
   // Stores another replica's write without reading the old object, and returns its version. Returns
   // nullopt unless this replica is in the state that the writer was in; the caller must then apply()

@@ -21,9 +21,14 @@ constexpr std::int64_t kRest = 4;
 constexpr std::size_t kShorter = 4;
 // Of a full transfer between regions, while clients are served.
 constexpr std::size_t kMostPagesInOneWhenBusy = 4;
-// Both sides handle the requester's whole clock for each page. So the pages of a full transfer grow by
-// their usual size for every so many runs in that clock.
-constexpr std::size_t kClockRunsPerPage = 1000;
+// Every request and commit carries the whole clock. So a full transfer stops adding gaps to it once it
+// has a run for every so many bytes of a page.
+constexpr std::size_t kPageBytesPerClockRun = 256;
+
+// A sender of 0.4.0 does not say which dots are stable, so the rest could not be told from them.
+bool states_stable_dots(const Replica& replica) {
+  return replica.voted_format() >= kStableDotsFormat;
+}
 
 }  // namespace
 
@@ -323,8 +328,11 @@ absl::Status Replication::take_page(Step& step, NodeIndex from, Replica& replica
       return !target.contains(request.dot) && !replica.clock().contains(request.dot);
     });
   }
+  std::size_t max_clock_runs =
+      states_stable_dots(replica) ? options_.page.bytes / kPageBytesPerClockRun : SIZE_MAX;
+  if (KV_PLANTED(kClockGapsUnbounded)) max_clock_runs = SIZE_MAX;
   const absl::Status status = replica.apply_page(step.tx, trimmed.has_value() ? *trimmed : page,
-                                                 transfers(replica.partition()));
+                                                 transfers(replica.partition()), max_clock_runs);
   if (!status.ok()) return status;
   ++counters_.pages_received;
   counters_.objects_received += page.items.size();
@@ -377,9 +385,13 @@ void Replication::advance_session(Step& step, NodeIndex from, Replica& replica,
   const Sessions::Progress progress =
       peer.sessions.advance(replica.partition(), page, replica.clock(), step.now.mono);
   counters_.full_transfers += progress.turned_full ? 1U : 0U;
-  if (KV_PLANTED(kTransferJoinedEarly) && page.full) replica.finish_full_transfer(page.applied);
+  if (KV_PLANTED(kTransferJoinedEarly) && page.full)
+    replica.finish_full_transfer(page.applied, page.applied);
   if (progress.finished.has_value()) {
-    replica.finish_full_transfer(*progress.finished);
+    const Clock& theirs = *progress.finished;
+    bool knows_stable = states_stable_dots(replica);
+    if (KV_PLANTED(kDeferredDotsStable)) knows_stable = false;
+    replica.finish_full_transfer(theirs, knows_stable ? page.stable : theirs);
     sources_->on_transfer_finished(replica.partition());
   }
   if (progress.ask_again && sources_->on_unfinished(from, replica.partition(), step.now.mono))
@@ -413,11 +425,6 @@ void Replication::request_page(Step& step, NodeIndex node, RepairPeer& peer, Par
   SyncRequest request = peer.sessions.request_for(partition, replica.clock(), replica.durable());
   if (request.full && far_->is_far(node, partition))
     far_->prepare_walk(node, partition, request, step.now.mono);
-  if (request.full) {
-    const std::size_t most = (is_busy_ ? kMostPagesInOneWhenBusy : kMostPagesInOne) - 1;
-    const std::size_t extra = std::min(replica.clock().runs().size() / kClockRunsPerPage, most);
-    request.extra_pages = std::max(request.extra_pages, static_cast<std::uint32_t>(extra));
-  }
   step.effects.send(node, partition, with_fitness(replica, std::move(request)));
 }
 

@@ -29,6 +29,8 @@ constexpr std::uint32_t kScrubTtlsFormat = 4;
 constexpr std::uint32_t kAttemptsFormat = 4;
 // The first format in which a Redis key that is created again keeps the deadline of its earlier life.
 constexpr std::uint32_t kEndedLivesFormat = 4;
+// The first in which every page of a full transfer names the sender's stable dots.
+constexpr std::uint32_t kStableDotsFormat = 4;
 
 // Versions of generation g lie above g times this. So what a lost region has decided meanwhile
 // never looks later than the recovery that gave it up.

@@ -139,7 +139,7 @@ TEST_P(LinearWork, AfterAnOutage) {
   expect_linear(settle());
 }
 
-// The missed dots are not stable, so they enter the clock and the log one by one, in key order.
+// The missed dots are not stable, so they enter the clock and the log one by one, until it has many gaps.
 TEST_P(LinearWork, AfterAnOutageThatOutlastedTheLog) {
   const auto [keys, value_bytes] = GetParam();
   options_.core.max_log_entries = keys / 10;
@@ -152,6 +152,7 @@ TEST_P(LinearWork, AfterAnOutageThatOutlastedTheLog) {
   const Work work = settle();
   EXPECT_GT(cluster_->status(kTarget).anti_entropy.full_transfers, 0U);
   expect_linear(work);
+  EXPECT_LE(work.log_entries, 1000U) << "each may also be a gap in the clock";
 }
 
 TEST_P(LinearWork, WhenAPartitionMoves) {
