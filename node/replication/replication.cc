@@ -21,7 +21,10 @@ constexpr std::int64_t kRest = 4;
 constexpr std::size_t kShorter = 4;
 // Of a full transfer between regions, while clients are served.
 constexpr std::size_t kMostPagesInOneWhenBusy = 4;
-// Every request and commit carries the whole clock. So a full transfer stops adding gaps to it once it
+// Both sides handle the requester's whole clock for each page. So the pages of a full transfer grow by
+// their usual size for every so many runs in that clock.
+constexpr std::size_t kClockRunsPerPage = 1000;
+// Every commit carries the whole clock too. So a full transfer stops adding gaps to it once it
 // has a run for every so many bytes of a page.
 constexpr std::size_t kPageBytesPerClockRun = 256;
 
@@ -425,6 +428,11 @@ void Replication::request_page(Step& step, NodeIndex node, RepairPeer& peer, Par
   SyncRequest request = peer.sessions.request_for(partition, replica.clock(), replica.durable());
   if (request.full && far_->is_far(node, partition))
     far_->prepare_walk(node, partition, request, step.now.mono);
+  if (request.full) {
+    const std::size_t most = (is_busy_ ? kMostPagesInOneWhenBusy : kMostPagesInOne) - 1;
+    const std::size_t extra = std::min(replica.clock().runs().size() / kClockRunsPerPage, most);
+    request.extra_pages = std::max(request.extra_pages, static_cast<std::uint32_t>(extra));
+  }
   step.effects.send(node, partition, with_fitness(replica, std::move(request)));
 }
 
