@@ -22,6 +22,20 @@ std::vector<Cell> views_of(const Cell& cell, const Answer& answer) {
   return views;
 }
 
+bool merges(const Operation& write) {
+  return write.policy() == "custom" && !write.removes() && !write.token.has_value();
+}
+
+// A merging put leaves a value alone that seems to have expired, since the node's clock may be ahead.
+// A slower clock then shows that value until its own expiry.
+Cell with_unmerged(Cell after, const Cell& before, const Cell& view, const Answer& answer) {
+  for (const Stored& stored : before.stored)
+    if (stored.expiry.latest_ms >= answer.sent_ms &&
+        std::ranges::find(view.stored, stored) == view.stored.end())
+      after.stored.insert(std::prev(after.stored.end()), stored);
+  return after;
+}
+
 bool is_in_range(const Operation& operation, const Address& address) {
   const Address& from = operation.address;
   if (operation.verb == Verb::kScan)
@@ -101,7 +115,10 @@ std::string Judge::check_write(const Operation& write, const Answer& answer) {
         const std::string outcome =
             outcome_text(code, is_ok && returns_sum ? values_of(after, "strict") : Values{});
         expected.insert(outcome);
-        if (answer.is_unknown || outcome == got) next.insert(after);
+        if (!answer.is_unknown && outcome != got) continue;
+        next.insert(after);
+        if (is_ok && view.has_lost_value && merges(write))
+          next.insert(with_unmerged(after, cell, view, answer));
       }
     }
   }
