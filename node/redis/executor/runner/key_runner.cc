@@ -16,6 +16,12 @@ namespace {
 
 using KeyEvents = redis::key_events::Wanted;
 
+RedisReply partly_executed(const RedisReply& error) {
+  return failed(
+      RedisFailure::kUnknown,
+      absl::StrCat("PARTIAL a part of the command was executed, and no more: ", error.text));
+}
+
 }  // namespace
 
 RedisReply KeyRunner::check_key(const CommandSite& at, const std::string& key) const {
@@ -70,7 +76,11 @@ std::optional<RedisReply> KeyRunner::run(const CommandSite& at, const Args& args
   const absl::Status applied =
       redis::KeyWriter(key, keyspace, at.step.tx, hlc_, deltas_).apply(progress != nullptr);
   if (key.orders().is_deferred()) return std::nullopt;
-  if (!applied.ok()) return not_applied(at.step, applied);
+  if (!applied.ok()) {
+    const RedisReply error = not_applied(at.step, applied);
+    // A read can fail after the first elements have been written.
+    return deltas_.size() > written && !is_refusal(applied.code()) ? partly_executed(error) : error;
+  }
   // A string that was set has the time of its use in its version.
   if (sizes_ != nullptr && !command->has(redis::kNoTouch | redis::kDeletesKey) &&
       (deltas_.size() == written || !layout::is_string(deltas_.back().key)) &&
@@ -102,10 +112,7 @@ std::optional<RedisReply> KeyRunner::resume(const CommandSite& at, const Args& a
     return std::move(progress.reply);
   const absl::Status applied =
       redis::KeyWriter(key, keyspace, at.step.tx, hlc_, deltas_).resume(std::move(progress.rest));
-  if (!applied.ok())
-    return failed(RedisFailure::kUnknown,
-                  absl::StrCat("PARTIAL a part of the command was executed, and no more: ",
-                               not_applied(at.step, applied).text));
+  if (!applied.ok()) return partly_executed(not_applied(at.step, applied));
   progress.rest = key.writes().take_pending();
   if (progress.has_begun()) return std::nullopt;
   add_key_events(at, args, progress.reply, wants_key_events());
