@@ -93,7 +93,7 @@ absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
       bool is_earlier = counts_before(request, other);
       if (KV_PLANTED(kDuplicatesAllTakenBack)) is_earlier = true;
       if (other.dot.actor == replica.actor && other.id == request.id && is_earlier &&
-          (other.amount != 0 || policy.keeps_each()))
+          (policy.adds() || policy.keeps_each()))
         superfluous.emplace(other.dot, other);
     }
   }
@@ -167,6 +167,8 @@ void Corrector::undo(StoredRequest own, const RequestIndex& index, storage::Writ
       std::any_of(requests_.also_own.begin(), requests_.also_own.end(), [&](const auto& dots) {
         return dots.first == own.dot && holds_only(object_, dots.second, added);
       });
+  // The amount was 0, or has been subtracted before.
+  if (added == 0 && !deletes_again) return;
   auto change = storage::policy_of(key_).admit(
       object_, next_dot_(), deletes_again ? std::nullopt : std::optional(negative), nullptr);
   if (!change.ok()) return;  // The sum has overflowed 64 bits.
