@@ -27,9 +27,18 @@ void Run::check_format(std::size_t node, const storage::WriteBatch& batch) {
     if (!object.ok()) continue;  // for the oracle to report
     const Partition partition = partition_at_start(key.second);
     const std::uint32_t voted = cluster_.shown_by(node, partition).format();
+    // A writer does not store a version that it replaces in the same commit, but its peers may.
+    const auto of_writer = [&](Actor actor) {
+      for (const NodeIndex other : cluster_.ring().replicas(partition))
+        if (other.value != node && cluster_.is_up(other.value) &&
+            cluster_.replica(other.value, partition).actor == actor)
+          return std::min(voted, cluster_.shown_by(other.value, partition).format());
+      return voted;
+    };
     for (const Version& version : object->versions) {
-      const std::uint32_t written =
-          formats_.try_emplace({partition, version.dot}, voted).first->second;
+      const auto [known, is_new] = formats_.try_emplace({partition, version.dot});
+      if (is_new) known->second = of_writer(version.dot.actor);
+      const std::uint32_t written = known->second;
       if (written > std::min(voted, cluster_.format(node)))
         violate(Check::kFormatMarked,
                 absl::StrCat("n", node + 1, " stores ", to_string(version.dot), " of format ",
