@@ -138,12 +138,15 @@ std::optional<NodeIndex> Election::known(Partition partition) const {
 }
 
 // What is short of disk space takes no writes of others, and has to take deletes to get some.
-bool Election::must_wait(Partition partition) {
+bool Election::must_wait(Partition partition, std::optional<NodeIndex> sender) {
   const auto it = states_.find(partition);
   if (it == states_.end()) return false;
   State& state = it->second;
-  return state.is_asking ||
-         ((lacks_some(partition, state) || lacks_former(partition, state)) && !is_low_on_disk_);
+  if (state.is_asking) return true;
+  // lacks_some() comes first: it removes the needs that are met.
+  const bool lacks_writes = lacks_some(partition, state) || lacks_former(partition, state) ||
+                            (sender.has_value() && state.needs.contains(*sender));
+  return lacks_writes && !is_low_on_disk_;
 }
 
 bool Election::lacks_some(Partition partition, State& state) const {

@@ -56,7 +56,9 @@ class Election {
 
   // This node is the primary, or about to be: then commands have to wait.
   bool is_here(Partition partition) const;
-  bool must_wait(Partition partition);
+  // `sender` is the node that forwarded the command. Its writes are awaited even if this node does
+  // not count it as connected yet, because its client may have made them.
+  bool must_wait(Partition partition, std::optional<NodeIndex> sender = {});
   // The primary, if it has begun and can be reached.
   std::optional<NodeIndex> known(Partition partition) const;
   bool is_known(Partition partition, NodeIndex node) const;  // as the primary of any region

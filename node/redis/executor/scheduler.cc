@@ -286,7 +286,7 @@ CommandScheduler::Wait CommandScheduler::why_wait(Step& step, Deferred& deferred
   if (deferred.task.needs_primary &&
       (placement_.lacks_earlier_decisions(step, here, command.database,
                                           execution_.is_low_on_disk()) ||
-       election_.must_wait(command.partition)))
+       election_.must_wait(command.partition, deferred.task.route.from)))
     return Wait::kForPrimary;
   if (!enter_epoch(step, deferred.task)) return Wait::kForEpoch;
   bool lacks = !here.clock().covers(command.after);
