@@ -309,7 +309,7 @@ std::optional<NodeIndex> CommandExecutor::find_primary(Step& step, Partition par
 bool CommandExecutor::is_settled_primary(Step& step, Partition partition, NodeIndex asker) {
   const auto sender = asker == peer_states_.self ? std::nullopt : std::optional(asker);
   return find_primary(step, partition, sender) == peer_states_.self &&
-         !election_.must_wait(partition);
+         !election_.must_wait(partition, sender);
 }
 
 // ---- Keyspace events ----------------------------------------------------------------------------
