@@ -31,8 +31,7 @@ class PendingWrites {
     Hlc hlc;
     Quorum quorum;
     Instant deadline;
-    // The write itself, where it may have to be ordered again; and the replicas that have made it
-    // so.
+    // A copy of the write, kept if may_be_superseded(), and the replicas that have superseded it.
     std::optional<ClientWrite> again{};
     std::vector<NodeIndex> superseded_at{};
     // What each replica has reported that the write replaced there without having seen it.
@@ -59,8 +58,8 @@ class PendingWrites {
   void on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
                     bool durable);
   void on_acknowledged(Step& step, NodeIndex node, Partition partition, const Ack& ack);
-  // What `node` is known to have after an exchange. `stated`: all that it said it held, or nothing
-  // if it did not say.
+  // Confirms the writes that `node` is known to have after an anti-entropy exchange. `stated` is the
+  // clock that it reported there, or empty. A write that may be superseded needs that clock.
   void on_exchanged(Step& step, NodeIndex node, const Replica& here, const Clock& stated);
 
   void on_peer_down(NodeIndex peer);
@@ -70,8 +69,8 @@ class PendingWrites {
   std::size_t size() const { return pending_.size(); }
 
  private:
-  // A write that lost at `node`. If something else has replaced it here, that may be ordered again
-  // itself. So it is in doubt until `node` has what replaced it, too.
+  // A write that was superseded at `node`. If another write has replaced it here, that one may be
+  // ordered again, too. So the outcome stays open until `node` also has the replacing write.
   struct PendingReorder {
     NodeIndex node;
     Partition partition;
@@ -88,7 +87,7 @@ class PendingWrites {
   PendingAt settle(Step& step, PendingAt it);
   bool is_in_order(Step& step, PendingReorder reorder);
   void settle_reorders(Step& step, NodeIndex node, Partition partition, const Clock& held);
-  // `counts`: whether that is a confirmation of this write.
+  // Decides whether a replica's copy of the dot counts towards this write's quorum.
   using Counts = absl::FunctionRef<bool(Dot dot, const Pending& pending)>;
   void confirm(Step& step, NodeIndex node, Partition partition, const Clock& dots, bool durable,
                Counts counts);

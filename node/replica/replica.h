@@ -155,7 +155,8 @@ class Replica {
                           std::size_t max_clock_runs = SIZE_MAX);
 
   // Ends a full transfer by adding `theirs`, the dots that the sender had at every page, to the
-  // clock. Those that it lacked have no log entries, and count as cut unless they are in `stable`.
+  // clock. The new dots have no log entries here. Those outside `stable` are marked as cut, because
+  // a peer may still need them.
   void finish_full_transfer(const Clock& theirs, const Clock& stable);
 
   // Stores another replica's write without reading the old object, and returns its version. Returns
