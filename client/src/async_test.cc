@@ -9,7 +9,7 @@
 #include "client/testing/clients.h"
 #include "client/testing/fake_node.h"
 
-namespace kv::client {
+namespace kv::client::async_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -175,4 +175,4 @@ TEST(Async, ASessionGoesWithItsCall) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::async_test

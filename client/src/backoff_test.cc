@@ -4,7 +4,7 @@
 
 #include <set>
 
-namespace kv::client {
+namespace kv::client::backoff_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -32,4 +32,4 @@ TEST(Backoff, IsTheSameForTheSameSeed) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::backoff_test

@@ -5,7 +5,7 @@
 #include "client/testing/sockets.h"
 #include "kv/client.h"
 
-namespace kv::client {
+namespace kv::client::batch_failover_test {
 namespace {
 
 class BatchAtTwoNodes : public ::testing::Test {
@@ -77,4 +77,4 @@ TEST_F(BatchAtTwoNodes, NoWriteIsAppliedAfterALaterOneOfItsKey) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::batch_failover_test

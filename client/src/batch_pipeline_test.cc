@@ -12,7 +12,7 @@
 #include "client/testing/sockets.h"
 #include "kv/limits.h"
 
-namespace kv::client {
+namespace kv::client::batch_pipeline_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -218,4 +218,4 @@ TEST(BatchPipeline, SendsASingleOperationAsItsOwnRequest) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::batch_pipeline_test

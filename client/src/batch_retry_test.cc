@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::client {
+namespace kv::client::batch_retry_test {
 namespace {
 
 using Results = std::vector<OperationResult>;
@@ -92,4 +92,4 @@ TEST(BatchRetry, NeverForgetsThatAnAttemptMayHaveBeenStored) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::batch_retry_test

@@ -10,7 +10,7 @@
 #include "client/testing/sockets.h"
 #include "kv/limits.h"
 
-namespace kv::client {
+namespace kv::client::client_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -516,4 +516,4 @@ TEST_F(ScanTest, EndsWhenItGetsNoFurther) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::client_test

@@ -6,7 +6,7 @@
 #include <random>
 #include <set>
 
-namespace kv::client {
+namespace kv::client::codec_test {
 namespace {
 
 TEST(Dot, PrintsTheActorWithAllItsDigits) {
@@ -87,4 +87,4 @@ TEST(Base64, HasOneTextPerValue) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::codec_test

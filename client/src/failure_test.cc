@@ -5,7 +5,7 @@
 #include "client/testing/fake_node.h"
 #include "kv/v1/status.pb.h"
 
-namespace kv::client {
+namespace kv::client::failure_test {
 namespace {
 
 using testing::failure;
@@ -144,4 +144,4 @@ TEST(Judge, TreatsDetailsItCannotReadAsTheTransports) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::failure_test

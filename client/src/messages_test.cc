@@ -4,7 +4,7 @@
 
 #include "kv/limits.h"
 
-namespace kv::client {
+namespace kv::client::messages_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -111,4 +111,4 @@ TEST(BatchRequest, CarriesEachOperationWithItsOptions) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::messages_test

@@ -9,7 +9,7 @@
 #include "client/testing/fake_cluster.h"
 #include "kv/client.h"
 
-namespace kv::client {
+namespace kv::client::regions_test {
 namespace {
 
 enum class MadeBy { kCreate, kConnect };
@@ -117,4 +117,4 @@ TEST(ClientWithoutRegions, AsksForNoMembersAndNamesNoLevel) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::regions_test

@@ -12,7 +12,7 @@
 #include "client/testing/sockets.h"
 #include "kv/client.h"
 
-namespace kv::client {
+namespace kv::client::resend_test {
 namespace {
 
 using testing::client_of;
@@ -243,4 +243,4 @@ TEST(BrokenConnection, GivesUpANodeWhoseNewConnectionBreaksToo) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::resend_test

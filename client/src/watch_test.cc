@@ -13,7 +13,7 @@
 #include "client/testing/sockets.h"
 #include "kv/client.h"
 
-namespace kv::client {
+namespace kv::client::watch_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -212,4 +212,4 @@ TEST(Watch, WhatIsWrongIsSaidBeforeAnythingIsSent) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::watch_test

@@ -4,7 +4,7 @@
 
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::answers_test {
 namespace {
 
 TEST(Answers, NobodyReadsWhatNobodyWrote) {
@@ -331,4 +331,4 @@ TEST(Availability, NothingIsSaidWhileTheMachineStandsStill) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::answers_test

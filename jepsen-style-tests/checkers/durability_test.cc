@@ -3,7 +3,7 @@
 
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::durability_test {
 namespace {
 
 using history::Durability;
@@ -118,4 +118,4 @@ TEST(Durability, OfACounter) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::durability_test

@@ -2,7 +2,7 @@
 
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::elements_test {
 namespace {
 
 TEST(Elements, WhatASetMayShow) {
@@ -141,4 +141,4 @@ TEST(Elements, ThePowerTakesWhatWasNotOnDisk) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::elements_test

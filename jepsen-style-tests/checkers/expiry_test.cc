@@ -2,7 +2,7 @@
 
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::expiry_test {
 namespace {
 
 Operation& for_a_second(Operation& put) {
@@ -91,4 +91,4 @@ TEST(Expiry, OneOfUnknownOutcomeMayHaveComeAndGone) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::expiry_test

@@ -1,7 +1,7 @@
 // What the level LOCAL promises, and what it does not.
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::regions_test {
 namespace {
 
 // n1 to n3 stand in eu, n4 to n6 in us.
@@ -124,4 +124,4 @@ TEST_F(Regions, AnyRedisWriteMayFailUntilTheLossOfItsPrimaryIsNoticed) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::regions_test

@@ -3,7 +3,7 @@
 
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::register_test {
 namespace {
 
 TEST(Register, WhatARegisterMayShow) {
@@ -183,4 +183,4 @@ TEST(Register, HoldsOneValue) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::register_test

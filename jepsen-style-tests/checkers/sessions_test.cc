@@ -2,7 +2,7 @@
 
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::sessions_test {
 namespace {
 
 // Reads at ONE, of which nothing is demanded but by their sessions.
@@ -88,4 +88,4 @@ TEST(Sessions, AWriteThatFailedIsNotExpected) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::sessions_test

@@ -2,7 +2,7 @@
 
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::siblings_test {
 namespace {
 
 TEST(Siblings, WhatMayBeShown) {
@@ -274,4 +274,4 @@ TEST(CounterRequests, OnlyAttemptsOfOneRequestShareADot) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::siblings_test

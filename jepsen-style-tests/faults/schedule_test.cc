@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace kv::fault {
+namespace kv::fault::schedule_test {
 namespace {
 
 const std::vector<std::string> kThree{"n1", "n2", "n3"};
@@ -229,4 +229,4 @@ TEST(Link, IsDescribed) {
 }
 
 }  // namespace
-}  // namespace kv::fault
+}  // namespace kv::fault::schedule_test

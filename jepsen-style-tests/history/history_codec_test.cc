@@ -5,7 +5,7 @@
 
 #include <sstream>
 
-namespace kv::history {
+namespace kv::history::history_codec_test {
 namespace {
 
 using testing::HasSubstr;
@@ -154,4 +154,4 @@ TEST(HistoryCodec, BytesThatAreNoTextAreReplacedAndBreakNothing) {
 }
 
 }  // namespace
-}  // namespace kv::history
+}  // namespace kv::history::history_codec_test

@@ -5,7 +5,7 @@
 
 #include "jepsen-style-tests/network/testing/frames.h"
 
-namespace kv::network {
+namespace kv::network::switch_test {
 namespace {
 
 using testing::ElementsAre;
@@ -280,4 +280,4 @@ TEST(Switch, ConnectionsThatWereThereAreResetAtBothEnds) {
 }
 
 }  // namespace
-}  // namespace kv::network
+}  // namespace kv::network::switch_test

@@ -18,7 +18,7 @@
 
 #include "jepsen-style-tests/network/testing/frames.h"
 
-namespace kv::network {
+namespace kv::network::tap_test {
 namespace {
 
 // Reads and writes frames at the kernel's side of an interface.
@@ -97,4 +97,4 @@ TEST(Tap, PassesOnWhatItIsGivenAndHurtsItMeanwhile) {
 }
 
 }  // namespace
-}  // namespace kv::network
+}  // namespace kv::network::tap_test

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-namespace kv::workload {
+namespace kv::workload::workload_test {
 namespace {
 
 using history::Kind;
@@ -126,4 +126,4 @@ TEST(Workload, MostRequestsGoToTheHotKey) {
 }
 
 }  // namespace
-}  // namespace kv::workload
+}  // namespace kv::workload::workload_test

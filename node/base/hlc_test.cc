@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::hlc_test {
 namespace {
 
 constexpr std::int64_t kSkewMs = 500;
@@ -60,4 +60,4 @@ TEST(Hlc, WallTimesOutsideTheRangeAreClamped) {
 TEST(Hlc, Prints) { EXPECT_EQ(to_string(Hlc{(1700000000000ULL << 16) + 3}), "1700000000000.3"); }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::hlc_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::rng_test {
 namespace {
 
 TEST(Rng, TheSameSeedGivesTheSameNumbersEverywhere) {
@@ -25,4 +25,4 @@ TEST(Rng, StaysInItsRangeAndReachesBothEnds) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::rng_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::sealed_test {
 namespace {
 
 TEST(Sealed, RoundTripsAnyBody) {
@@ -38,4 +38,4 @@ TEST(Sealed, RefusesEveryTruncation) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::sealed_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::utf8_test {
 namespace {
 
 TEST(Utf8, TextStaysAsItIs) {
@@ -29,4 +29,4 @@ TEST(Utf8, NoCharacterIsCutInHalf) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::utf8_test

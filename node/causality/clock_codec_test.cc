@@ -8,7 +8,7 @@
 
 #include "kv/v1/record.pb.h"
 
-namespace kv {
+namespace kv::clock_codec_test {
 namespace {
 
 RC_GTEST_PROP(ClockCodec, RoundTrips, ()) {
@@ -142,4 +142,4 @@ TEST_F(Forged, CountersThatCannotBeCountedOnAreRefused) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::clock_codec_test

@@ -7,7 +7,7 @@
 #include <iterator>
 #include <set>
 
-namespace kv {
+namespace kv::causality_clock_test {
 namespace {
 
 constexpr std::uint64_t kActors = 3;
@@ -234,4 +234,4 @@ TEST(Dot, PrintsAsUsersSeeIt) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::causality_clock_test

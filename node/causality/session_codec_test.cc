@@ -12,7 +12,7 @@
 #include "node/base/sealed.h"
 #include "node/causality/token_codec.h"
 
-namespace kv {
+namespace kv::session_codec_test {
 namespace {
 
 using testing::HasSubstr;
@@ -110,4 +110,4 @@ TEST(SessionCodec, ForgedContentsAreRefused) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::session_codec_test

@@ -11,7 +11,7 @@
 #include "node/base/limits.h"
 #include "node/base/sealed.h"
 
-namespace kv {
+namespace kv::token_codec_test {
 namespace {
 
 using testing::HasSubstr;
@@ -96,4 +96,4 @@ TEST(TokenCodec, ForgedContentsAreRefused) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::token_codec_test

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-namespace kv {
+namespace kv::join_answers_test {
 namespace {
 
 const Policy& kPolicy = policy(PolicyKind::kLww);
@@ -163,4 +163,4 @@ TEST(JoinAnswers, WhatHasExpiredIsNotShownAndIsNoDisagreement) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::join_answers_test

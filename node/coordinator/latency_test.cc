@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::latency_test {
 namespace {
 
 constexpr NodeIndex kFirst{1}, kSecond{2}, kThird{3};
@@ -74,4 +74,4 @@ TEST(HedgeBudget, IsOneInTwentyReadsAndTenAtOnceAtMost) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::latency_test

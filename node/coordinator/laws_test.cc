@@ -17,7 +17,7 @@
 #include "node/resolution/policy.h"
 #include "node/storage/collections.h"
 
-namespace kv {
+namespace kv::laws_test {
 namespace {
 
 using storage::Leaf;
@@ -386,4 +386,4 @@ INSTANTIATE_TEST_SUITE_P(Laws, EveryKind, testing::ValuesIn(kinds()), [](const a
 });
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::laws_test

@@ -6,7 +6,7 @@
 #include "node/coordinator/reads.h"
 #include "node/coordinator/testing/node_alone.h"
 
-namespace kv {
+namespace kv::read_repair_test {
 namespace {
 
 using sim::NodeAlone;
@@ -195,4 +195,4 @@ TEST_F(Hedges, WhoIsSlowIsAskedLater) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::read_repair_test

@@ -4,7 +4,7 @@
 
 #include "node/coordinator/testing/node_alone.h"
 
-namespace kv {
+namespace kv::reads_test {
 namespace {
 
 using sim::NodeAlone;
@@ -302,4 +302,4 @@ TEST_F(ReadsAtNoReplica, AskTheReplicas) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::reads_test

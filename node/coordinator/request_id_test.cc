@@ -6,7 +6,7 @@
 #include "node/base/limits.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::request_id_test {
 namespace {
 
 ClientWrite any_write() {
@@ -77,4 +77,4 @@ TEST(RequestId, RefusesTheAmountThatCannotBeTakenBack) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::request_id_test

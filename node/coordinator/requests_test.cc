@@ -5,7 +5,7 @@
 #include "node/coordinator/testing/node_alone.h"
 #include "node/coordinator/writes.h"
 
-namespace kv {
+namespace kv::coordinator_requests_test {
 namespace {
 
 using sim::NodeAlone;
@@ -373,4 +373,4 @@ TEST_F(RequestsAtNoReplica, AreForwardedWithTheirId) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::coordinator_requests_test

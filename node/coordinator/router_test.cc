@@ -6,7 +6,7 @@
 #include "node/coordinator/testing/node_alone.h"
 #include "node/messages/redis_failure.h"
 
-namespace kv {
+namespace kv::router_test {
 namespace {
 
 using Retry = Router::Retry;
@@ -215,4 +215,4 @@ TEST_F(RouterTest, ARepeatIsDroppedAndWhatWaitedOutAPauseIsStale) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::router_test

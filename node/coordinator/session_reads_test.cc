@@ -5,7 +5,7 @@
 #include "node/coordinator/reads.h"
 #include "node/coordinator/testing/node_alone.h"
 
-namespace kv {
+namespace kv::session_reads_test {
 namespace {
 
 using sim::NodeAlone;
@@ -145,4 +145,4 @@ TEST_F(ReadsOfASession, WhoGoesDownWhileAskedIsNotWaitedFor) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::session_reads_test

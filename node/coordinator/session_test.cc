@@ -6,7 +6,7 @@
 #include "node/base/limits.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::session_test {
 namespace {
 
 using testing::HasSubstr;
@@ -115,4 +115,4 @@ TEST(Session, ThereIsRoomForAWriteAsLongAsWhatItAddsFitsForSure) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::session_test

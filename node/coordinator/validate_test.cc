@@ -4,7 +4,7 @@
 
 #include "node/base/limits.h"
 
-namespace kv {
+namespace kv::validate_test {
 namespace {
 
 template <typename T>
@@ -95,4 +95,4 @@ TEST(Validate, TimesToLiveAreBoundedAndForThePoliciesThatTakeThem) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::validate_test

@@ -4,7 +4,7 @@
 
 #include "node/coordinator/testing/node_alone.h"
 
-namespace kv {
+namespace kv::writes_test {
 namespace {
 
 using sim::NodeAlone;
@@ -607,4 +607,4 @@ TEST_F(WritesWithAClockThatIsOff, GoOnInACausalBucket) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::writes_test

@@ -8,7 +8,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::core_test {
 namespace {
 
 using sim::Cluster;
@@ -235,4 +235,4 @@ TEST(Core, SameSeedSameTrace) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::core_test

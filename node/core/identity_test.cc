@@ -6,7 +6,7 @@
 #include "node/storage/keys.h"
 #include "node/storage/memory_engine.h"
 
-namespace kv {
+namespace kv::identity_test {
 namespace {
 
 const Identity kNode{"shop", "n1", 64, "boot-1"};
@@ -164,4 +164,4 @@ TEST(Kinship, AVersionWithOtherPartitionsIsNotTaken) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::identity_test

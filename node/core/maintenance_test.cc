@@ -10,7 +10,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/storage/memory_engine.h"
 
-namespace kv {
+namespace kv::maintenance_test {
 namespace {
 
 struct CountingTask final : MaintenanceTask {
@@ -189,4 +189,4 @@ TEST_F(MaintenanceTasks, ALongLogIsPrunedInSeveralTurns) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::maintenance_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::sync_scheduler_test {
 namespace {
 
 class SyncSchedule : public testing::Test {
@@ -48,4 +48,4 @@ TEST_F(SyncSchedule, ASyncDoesNotCountForAReplicaThatWasDiscardedMeanwhile) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::sync_scheduler_test

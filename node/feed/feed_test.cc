@@ -7,7 +7,7 @@
 #include "node/replica/garbage_collection.h"
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::feed_test {
 namespace {
 
 using sim::ReplicaOnDisk;
@@ -297,4 +297,4 @@ TEST_F(FeedTest, TheHiddenPartitionIsNotTold) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::feed_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::watch_token_codec_test {
 namespace {
 
 TEST(WatchTokenTest, ComesBackAsItWas) {
@@ -27,4 +27,4 @@ TEST(WatchTokenTest, AnythingElseIsRefused) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::watch_token_codec_test

@@ -9,7 +9,7 @@
 #include "node/keyspace/testing/keyspace_on_disk.h"
 #include "node/replica/garbage_collection.h"
 
-namespace kv {
+namespace kv::keyspace_test {
 namespace {
 
 class KeyspaceTest : public ::testing::Test {
@@ -195,4 +195,4 @@ TEST_F(KeyspaceTest, OnlyTheSegmentsOfAReplacedBaseAreDeleted) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::keyspace_test

@@ -3,7 +3,7 @@
 
 #include "node/membership/skew_guard.h"
 
-namespace kv {
+namespace kv::clock_verdict_test {
 namespace {
 
 class NodeTime : public testing::Test {
@@ -158,4 +158,4 @@ TEST_F(NodeTime, AJumpOfTheMonotonicClockConfirmsOnlySeconds) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::clock_verdict_test

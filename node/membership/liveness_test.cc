@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-namespace kv {
+namespace kv::liveness_test {
 namespace {
 
 constexpr std::int64_t kWall = 1'700'000'000'000;
@@ -278,4 +278,4 @@ TEST(LivenessDeathTest, ATimeoutOfLessThanTwoIntervalsIsABug) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::liveness_test

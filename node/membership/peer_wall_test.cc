@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::peer_wall_test {
 namespace {
 
 constexpr std::int64_t kWallMs = 1'700'000'000'000;
@@ -75,4 +75,4 @@ TEST(PeerWall, TheOffsetIsThatOfTheMiddleRoundedToTheNearestMillisecond) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::peer_wall_test

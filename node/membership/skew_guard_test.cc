@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-namespace kv {
+namespace kv::skew_guard_test {
 namespace {
 
 constexpr std::int64_t kNowMs = 1'700'000'000'000;
@@ -192,4 +192,4 @@ TEST(OwnSkew, ExtremesDoNotOverflow) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::skew_guard_test

@@ -31,7 +31,7 @@
 [[gnu::noinline]] void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
 #endif
 
-namespace kv::redis::costs {
+namespace kv::redis::costs_test {
 namespace {
 
 // ---- Known exceptions. One that is no longer needed fails the test, too. ------------------------
@@ -555,4 +555,4 @@ TEST(CommandCosts, AnIntersectionThatProbesLargeKeysHasTheSameResult) {
 }
 
 }  // namespace
-}  // namespace kv::redis::costs
+}  // namespace kv::redis::costs_test

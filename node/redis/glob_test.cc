@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace kv::redis {
+namespace kv::redis::glob_test {
 namespace {
 
 TEST(Glob, StarsQuestionMarksBracketsAndBackslashes) {
@@ -74,4 +74,4 @@ TEST(Glob, APatternThatNeedsTooManyStepsMatchesNothing) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::glob_test

@@ -6,7 +6,7 @@
 
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::interleavings_test {
 namespace {
 
 constexpr std::size_t kReplicas = 3;
@@ -88,4 +88,4 @@ TEST(Interleavings, WhateverHasBeenHeardAllAdditionsCount) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::interleavings_test

@@ -6,7 +6,7 @@
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/table/commands.h"
 
-namespace kv::redis::key_events {
+namespace kv::redis::key_events::key_events_test {
 namespace {
 
 using testing::ElementsAre;
@@ -102,4 +102,4 @@ TEST(KeyEventsTest, TravelsAsText) {
 }
 
 }  // namespace
-}  // namespace kv::redis::key_events
+}  // namespace kv::redis::key_events::key_events_test

@@ -5,7 +5,7 @@
 
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::large_keys_test {
 namespace {
 
 // So many members or fields, or pairs of them and their values.
@@ -350,4 +350,4 @@ TEST(LargeKeys, AnElementIsFoundFarFromTheEndsOfAList) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::large_keys_test

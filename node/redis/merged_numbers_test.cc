@@ -9,7 +9,7 @@
 #include "node/redis/testing/database.h"
 #include "node/ring/topology.h"
 
-namespace kv::redis {
+namespace kv::redis::merged_numbers_test {
 namespace {
 
 class MergedNumbers : public testing::Test {
@@ -147,4 +147,4 @@ TEST_F(MergedNumbers, TheRulesBeginWithTheVote) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::merged_numbers_test

@@ -9,7 +9,7 @@
 #include "node/redis/streams/stream_reader.h"
 #include "node/redis/testing/multi_key.h"
 
-namespace kv::redis {
+namespace kv::redis::regions_test {
 namespace {
 
 TEST(RegionNumbers, StayWhenOtherRegionsComeAndGo) {
@@ -168,4 +168,4 @@ TEST_F(TwoRegions, ADeleteInAShardedDatabaseTakesTheIncrementsThatItHasSeen) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::regions_test

@@ -15,7 +15,7 @@
 #include "node/keyspace/testing/index_recount.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::stored_indexes_test {
 namespace {
 
 std::size_t index_count(Database& db) { return db.keyspace().indexes().catalog().keys().size(); }
@@ -433,4 +433,4 @@ TEST(StoredIndexes, FollowTheMergeOfConcurrentWritesAndRenewals) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::stored_indexes_test

@@ -4,7 +4,7 @@
 
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::anti_entropy_test {
 namespace {
 
 using sim::ReplicaOnDisk;
@@ -454,4 +454,4 @@ TEST(ReadRepair, BringsADelete) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::anti_entropy_test

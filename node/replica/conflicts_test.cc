@@ -7,7 +7,7 @@
 #include "node/base/limits.h"
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::conflicts_test {
 namespace {
 
 using sim::ReplicaOnDisk;
@@ -265,4 +265,4 @@ TEST_F(ConflictsTest, WhatCannotBeReadRefusesTheWriteAndChangesNothing) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::conflicts_test

@@ -2,7 +2,7 @@
 
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::copy_test {
 namespace {
 
 class Copy : public testing::Test {
@@ -81,4 +81,4 @@ TEST_F(Copy, NotOverAMarkerThatOnlyTheWriterHasDropped) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::copy_test

@@ -5,7 +5,7 @@
 #include "node/replica/corruption.h"
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::corruption_test {
 namespace {
 
 using sim::ReplicaOnDisk;
@@ -134,4 +134,4 @@ TEST_F(Damage, ADiscardedReplicaStartsAnewAndIsFitOnceItHasCaughtUp) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::corruption_test

@@ -8,7 +8,7 @@
 #include "node/base/rng.h"
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::dot_log_test {
 namespace {
 
 std::size_t values_in_log(const storage::Engine& engine) {
@@ -85,4 +85,4 @@ TEST(DotLog, NamesWhatWasAddedAndNotForgotten) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::dot_log_test

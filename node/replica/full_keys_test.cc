@@ -6,7 +6,7 @@
 #include "node/base/limits.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::full_keys_test {
 namespace {
 
 using testing::HasSubstr;
@@ -58,4 +58,4 @@ TEST(FullKeys, TheListAndTheLogAreBounded) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::full_keys_test

@@ -4,7 +4,7 @@
 
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::garbage_collection_test {
 namespace {
 
 using sim::ReplicaOnDisk;
@@ -489,4 +489,4 @@ TEST(Expired, AWriteTakesItsPlaceAndItsEntryInTheIndex) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::garbage_collection_test

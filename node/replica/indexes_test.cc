@@ -8,7 +8,7 @@
 #include "node/replica/requests/request_index.h"
 #include "node/storage/memory_engine.h"
 
-namespace kv {
+namespace kv::indexes_test {
 namespace {
 
 class IndexesTest : public testing::Test {
@@ -86,4 +86,4 @@ TEST_F(IndexesTest, ARequestIsBacklogFromTheEndOfItsWindowUntilItIsDropped) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::indexes_test

@@ -7,7 +7,7 @@
 
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::replica_owner_test {
 namespace {
 
 // The fixture owns `owned_`, checks each notification against the view, and records its cause.
@@ -109,4 +109,4 @@ TEST_F(ReplicaOwnerTest, AWriteLeavesSparedVersionsAlone) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::replica_owner_test

@@ -6,7 +6,7 @@
 #include "node/replica/scrub.h"
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::replica_test {
 namespace {
 
 using sim::ReplicaOnDisk;
@@ -274,4 +274,4 @@ TEST(Conditions, AreJudgedByWhatTheReplicaHoldsAndARefusalChangesNothing) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::replica_test

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/replica/testing/replica_on_disk.h"
 
-namespace kv {
+namespace kv::replica_requests_test {
 namespace {
 
 using sim::ReplicaOnDisk;
@@ -424,4 +424,4 @@ TEST_P(Forgetting, OfAClockThatWasFarAheadDoesNotTakeLonger) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::replica_requests_test

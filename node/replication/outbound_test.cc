@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::outbound_test {
 namespace {
 
 constexpr Partition kHere{1}, kOther{2};
@@ -138,4 +138,4 @@ TEST_F(OutboundTest, NothingIsUnderWayAcrossConnections) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::outbound_test

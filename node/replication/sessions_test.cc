@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::replication_sessions_test {
 namespace {
 
 constexpr Partition kP{1}, kQ{2}, kR{3};
@@ -203,4 +203,4 @@ TEST_F(SessionsTest, ABrokenConnectionEndsEverything) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::replication_sessions_test

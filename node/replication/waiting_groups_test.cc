@@ -5,7 +5,7 @@
 #include "node/messages/group_codec.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::waiting_groups_test {
 namespace {
 
 class WaitingGroupsTest : public testing::Test {
@@ -68,4 +68,4 @@ TEST_F(WaitingGroupsTest, AQueueIsStalledOnlyWithoutProgress) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::waiting_groups_test

@@ -9,7 +9,7 @@
 #include "node/resolution/policy.h"
 #include "node/resolution/sums.h"
 
-namespace kv {
+namespace kv::counter_test {
 namespace {
 
 const Policy& kAdding = policy(PolicyKind::kCounter);
@@ -209,4 +209,4 @@ TEST(Counter, ExactlyWhatNoDeleteHasSeenCountsInTheEnd) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::counter_test

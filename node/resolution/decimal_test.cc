@@ -7,7 +7,7 @@
 
 #include "node/base/limits.h"
 
-namespace kv {
+namespace kv::decimal_test {
 namespace {
 
 TEST(Decimal, WhatIsOne) {
@@ -47,4 +47,4 @@ RC_GTEST_PROP(Decimal, WholeNumbersAreInTheirOrder, (std::int64_t a, std::int64_
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::decimal_test

@@ -6,7 +6,7 @@
 #include "node/resolution/model_replicas.h"
 #include "node/resolution/policy.h"
 
-namespace kv {
+namespace kv::lww_test {
 namespace {
 
 const Policy& kPolicy = policy(PolicyKind::kLww);
@@ -144,4 +144,4 @@ TEST(Lww, EqualTimesAreDecidedByTheDot) {
 TEST(Lww, IsNamedAsInTheConfiguration) { EXPECT_EQ(kPolicy.name(), "lww"); }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::lww_test

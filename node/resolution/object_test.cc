@@ -5,7 +5,7 @@
 
 #include "node/resolution/model_replicas.h"
 
-namespace kv {
+namespace kv::object_test {
 namespace {
 
 const Actor kA{0xa}, kB{0xb};
@@ -209,4 +209,4 @@ TEST(Object, TellsValuesFromMarkersAndFindsTheLatestTime) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::object_test

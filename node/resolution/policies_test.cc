@@ -9,7 +9,7 @@
 #include "node/base/limits.h"
 #include "node/resolution/model_replicas.h"
 
-namespace kv {
+namespace kv::policies_test {
 namespace {
 
 const Policy& kLww = policy(PolicyKind::kLww);
@@ -192,4 +192,4 @@ TEST(Extreme, ADeleteStartsAnew) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::policies_test

@@ -14,7 +14,7 @@
 #include "node/ring/ring.h"
 #include "node/ring/topology_codec.h"
 
-namespace kv {
+namespace kv::plan_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -351,4 +351,4 @@ TEST(Ring, ACopyStaysAtItsVersion) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::plan_test

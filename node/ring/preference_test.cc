@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-namespace kv {
+namespace kv::preference_test {
 namespace {
 
 using Lists = std::vector<std::vector<NodeIndex>>;
@@ -229,4 +229,4 @@ TEST(Preference, ANewNodeMovesLittleMoreThanItTakes) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::preference_test

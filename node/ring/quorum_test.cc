@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::quorum_test {
 namespace {
 
 class QuorumOfThree : public testing::Test {
@@ -55,4 +55,4 @@ TEST(Quorum, AnyTwoMeet) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::quorum_test

@@ -13,7 +13,7 @@
 #include "node/ring/testing/changes.h"
 #include "node/ring/topology_codec.h"
 
-namespace kv {
+namespace kv::regions_test {
 namespace {
 
 using ByRegion = std::map<std::string, std::size_t>;
@@ -108,4 +108,4 @@ TEST(Regions, ThoseThatAreLeftKeepTheirReplicasAndTakeThePins) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::regions_test

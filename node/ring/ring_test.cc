@@ -11,7 +11,7 @@
 
 #include "node/base/limits.h"
 
-namespace kv {
+namespace kv::ring_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -207,4 +207,4 @@ TEST(RingDeathTest, OutOfRangeIsABug) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::ring_test

@@ -5,7 +5,7 @@
 #include "node/coordinator/validate.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::convert_test {
 namespace {
 
 const Dot kDot{Actor{0xabc}, 7};
@@ -83,4 +83,4 @@ TEST(Convert, AScanShowsKeysAsTheirOwnersKnowThem) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::convert_test

@@ -7,7 +7,7 @@
 #include <string>
 #include <thread>
 
-namespace kv {
+namespace kv::task_test {
 namespace {
 
 using TextTask = Task<std::string>;
@@ -74,4 +74,4 @@ TEST(Task, OneThatIsNeverStartedDoesNothing) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::task_test

@@ -7,7 +7,7 @@
 #include "node/base/hash.h"
 #include "node/base/limits.h"
 
-namespace kv::storage {
+namespace kv::storage::collections_test {
 namespace {
 
 const Bucket kSets{PolicyKind::kSet, "sets"};
@@ -182,4 +182,4 @@ TEST(Collections, BytesThatAreNoLeafAreRefused) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::collections_test

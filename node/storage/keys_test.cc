@@ -9,7 +9,7 @@
 
 #include "node/storage/log_codec.h"
 
-namespace kv::storage {
+namespace kv::storage::keys_test {
 namespace {
 
 Partition partition(std::uint64_t value) { return Partition{static_cast<std::uint16_t>(value)}; }
@@ -201,4 +201,4 @@ TEST(KeysDeathTest, RefusesWhatItCouldNotSplitAgain) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::keys_test

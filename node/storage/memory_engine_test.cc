@@ -4,7 +4,7 @@
 
 #include "node/storage/engine_contract.h"
 
-namespace kv::storage {
+namespace kv::storage::memory_engine_test {
 namespace {
 
 class MemoryHarness final : public EngineHarness {
@@ -205,4 +205,4 @@ TEST(MemoryEngine, DamageIsNeitherReadNorAbsentUntilItsRangeIsErased) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::memory_engine_test

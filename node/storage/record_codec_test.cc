@@ -13,7 +13,7 @@
 #include "node/base/sealed.h"
 #include "node/storage/plain_record.h"
 
-namespace kv::storage {
+namespace kv::storage::record_codec_test {
 namespace {
 
 // A clock of actor 1 with neither a base nor runs.
@@ -327,4 +327,4 @@ TEST_F(ForgedObject, AnUnsoundContextIsRefused) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::record_codec_test

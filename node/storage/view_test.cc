@@ -8,7 +8,7 @@
 
 #include "node/storage/memory_engine.h"
 
-namespace kv::storage {
+namespace kv::storage::view_test {
 namespace {
 
 using Pairs = std::vector<std::pair<std::string, std::string>>;
@@ -121,4 +121,4 @@ TEST(View, PassesOnThatTheEngineDoesNotKnow) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::view_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::cluster_health_test {
 namespace {
 
 ClusterFacts cluster_of(std::size_t nodes) {
@@ -178,4 +178,4 @@ TEST(ClusterHealth, NamesEveryOtherConcern) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::cluster_health_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace kv {
+namespace kv::fixed_point_test {
 namespace {
 
 FixedPoint fixed(const std::string& text) { return FixedPoint::parse(text).value(); }
@@ -58,4 +58,4 @@ TEST(WithIncrements, AddsToNumbersOnly) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::fixed_point_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::cli {
+namespace kv::cli::exit_code_test {
 namespace {
 
 using client::Failure;
@@ -56,4 +56,4 @@ TEST(ExitCode, OfSeveralIsUnreachableOnlyWhenNothingWasApplied) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::exit_code_test

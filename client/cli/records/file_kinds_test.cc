@@ -5,7 +5,7 @@
 
 #include "client/cli/records/testing/import.h"
 
-namespace kv::cli {
+namespace kv::cli::file_kinds_test {
 namespace {
 
 using testing::ElementsAre;
@@ -170,4 +170,4 @@ TEST(FileKinds, EveryJsonValueIsAValue) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::file_kinds_test

@@ -7,7 +7,7 @@
 #include "client/cli/records/record_reader.h"
 #include "client/cli/records/tsv.h"
 
-namespace kv::cli {
+namespace kv::cli::format_test {
 namespace {
 
 std::string every_byte() {
@@ -236,4 +236,4 @@ TEST(Tsv, RefusalsSayWhatIsWrong) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::format_test

@@ -9,7 +9,7 @@
 #include "client/cli/records/line_reader.h"
 #include "client/cli/records/record_reader.h"
 
-namespace kv::cli {
+namespace kv::cli::reader_test {
 namespace {
 
 // Gives its text in pieces of a few bytes, as a slow pipe does, and then ends or fails.
@@ -176,4 +176,4 @@ TEST(PlacesInFlight, HoldsBackABatchWhileAPlaceIsInAnother) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::reader_test

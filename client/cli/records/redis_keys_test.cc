@@ -6,7 +6,7 @@
 
 #include "client/cli/records/json_lines.h"
 
-namespace kv::cli {
+namespace kv::cli::redis_keys_test {
 namespace {
 
 // What becomes of the lines, which are pieces as a scan visits them.
@@ -97,4 +97,4 @@ TEST(RedisKeys, OfSeveralTypesOneIsKept) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::redis_keys_test

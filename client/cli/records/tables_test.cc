@@ -8,7 +8,7 @@
 #include "client/cli/records/sheet.h"
 #include "client/cli/records/testing/import.h"
 
-namespace kv::cli {
+namespace kv::cli::tables_test {
 namespace {
 
 using testing::AllOf;
@@ -294,4 +294,4 @@ TEST(Tables, OldMacsBreakLinesInCellsByNewlines) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::tables_test

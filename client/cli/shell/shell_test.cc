@@ -4,7 +4,7 @@
 #include "client/cli/shell/words.h"
 #include "client/testing/fake_node.h"
 
-namespace kv::cli {
+namespace kv::cli::shell_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -88,4 +88,4 @@ TEST_F(ShellTest, GoesOnAfterAFailureAndRemembersIt) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::shell_test

@@ -8,7 +8,7 @@
 #include "client/cli/text/progress.h"
 #include "client/cli/text/utf8.h"
 
-namespace kv::cli {
+namespace kv::cli::text_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -167,4 +167,4 @@ TEST(ProgressLine, HoldsAtItsEnds) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::text_test

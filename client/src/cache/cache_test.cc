@@ -13,7 +13,7 @@
 #include "client/testing/fake_cluster.h"
 #include "client/testing/fake_node.h"
 
-namespace kv::client {
+namespace kv::client::cache_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -412,4 +412,4 @@ TEST_F(CacheTest, AKeyWithSeveralValuesIsRefused) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::cache_test

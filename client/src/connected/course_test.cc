@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kv::client {
+namespace kv::client::course_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -110,4 +110,4 @@ TEST_F(CourseTest, SaysWhyNothingCouldBeSent) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::course_test

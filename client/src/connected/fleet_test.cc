@@ -5,7 +5,7 @@
 
 #include <map>
 
-namespace kv::client {
+namespace kv::client::fleet_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -183,4 +183,4 @@ TEST(FleetGathering, StreamedCallsStayWithANodeWhileItAnswers) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::fleet_test

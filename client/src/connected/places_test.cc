@@ -5,7 +5,7 @@
 
 #include <set>
 
-namespace kv::client {
+namespace kv::client::places_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -55,4 +55,4 @@ TEST(Places, WhatIsNotKnownIsNobodys) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::places_test

@@ -11,7 +11,7 @@
 #include "client/testing/sockets.h"
 #include "kv/client.h"
 
-namespace kv::client {
+namespace kv::client::router_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -361,4 +361,4 @@ TEST(Connect, StickyRequestsStayAtOneNode) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::router_test

@@ -7,7 +7,7 @@
 #include <random>
 #include <vector>
 
-namespace kv::client::load {
+namespace kv::client::load::histogram_test {
 namespace {
 
 using std::chrono::nanoseconds;
@@ -59,4 +59,4 @@ TEST(Histogram, SumsUpAndBearsExtremes) {
 }
 
 }  // namespace
-}  // namespace kv::client::load
+}  // namespace kv::client::load::histogram_test

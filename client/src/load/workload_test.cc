@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace kv::client::load {
+namespace kv::client::load::workload_test {
 namespace {
 
 constexpr int kDraws = 200'000;
@@ -123,4 +123,4 @@ TEST(Workload, KeysSortAsTheirNumbersDo) {
 }
 
 }  // namespace
-}  // namespace kv::client::load
+}  // namespace kv::client::load::workload_test

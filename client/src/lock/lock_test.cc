@@ -9,7 +9,7 @@
 #include "client/src/lock/lock_value.h"
 #include "client/testing/clients.h"
 
-namespace kv::client {
+namespace kv::client::lock_test {
 namespace {
 
 // One strict key that never expires. It forgets request ids, as a busy one may.
@@ -239,4 +239,4 @@ TEST_F(Locks, WhoWaitsOnlyReadsAndCanBeStopped) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::lock_test

@@ -4,7 +4,7 @@
 
 #include <map>
 
-namespace kv::client {
+namespace kv::client::balancer_test {
 namespace {
 
 std::vector<Balancer::Endpoint> three() { return {{.name = "n1"}, {.name = "n2"}, {.name = "n3"}}; }
@@ -88,4 +88,4 @@ TEST(Balancer, RandomUsesAll) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::balancer_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::client {
+namespace kv::client::breaker_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -51,4 +51,4 @@ TEST_F(BreakerTest, AFailureOnTrialOpensItForAsLongAgain) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::breaker_test

@@ -4,7 +4,7 @@
 
 #include <random>
 
-namespace kv::client {
+namespace kv::client::late_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -40,4 +40,4 @@ TEST(Late, AMillisecondIsNeverLate) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::late_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::client {
+namespace kv::client::lru_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -77,4 +77,4 @@ TEST_F(LruTest, RemovesByKeyAndExpiresByTag) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::lru_test

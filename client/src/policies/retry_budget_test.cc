@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::client {
+namespace kv::client::retry_budget_test {
 namespace {
 
 TEST(RetryBudget, GivesAShareOfTheCalls) {
@@ -27,4 +27,4 @@ TEST(RetryBudget, OfNothingIsNothing) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::retry_budget_test

@@ -8,7 +8,7 @@
 #include "kv/batch_pipeline.h"
 #include "kv/cache.h"
 
-namespace kv::client {
+namespace kv::client::login_test {
 namespace {
 
 // The first so many writes.
@@ -105,4 +105,4 @@ TEST(RetryAfter, APipelineOutwaitsALimitThatIsLongerThanItsPatience) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::login_test

@@ -13,7 +13,7 @@
 #include "client/testing/fake_cluster.h"
 #include "kv/async.h"
 
-namespace kv::client {
+namespace kv::client::stream_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -308,4 +308,4 @@ TEST_F(SharedStream, UnaryOnlyOpensNone) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::stream_test

@@ -12,7 +12,7 @@
 #include "client/testing/sockets.h"
 #include "kv/client.h"
 
-namespace kv::client {
+namespace kv::client::status_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -190,4 +190,4 @@ TEST(Status, ShowsAllAsUnreachableWhenNobodyAnswers) {
 }
 
 }  // namespace
-}  // namespace kv::client
+}  // namespace kv::client::status_test

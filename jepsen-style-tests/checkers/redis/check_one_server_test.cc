@@ -2,7 +2,7 @@
 
 #include "jepsen-style-tests/checkers/checkers.h"
 
-namespace kv::check {
+namespace kv::check::check_one_server_test {
 namespace {
 
 // Two clients at two nodes are given the same number.
@@ -110,4 +110,4 @@ TEST(OneServer, APipelineIsInTheOrderOfTheHistory) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::check_one_server_test

@@ -7,7 +7,7 @@
 #include "jepsen-style-tests/checkers/testing/story.h"
 #include "jepsen-style-tests/workloads/commands.h"
 
-namespace kv::check {
+namespace kv::check::invariants_test {
 namespace {
 
 class InvariantStory : public testing::Test {
@@ -258,4 +258,4 @@ TEST_F(Claims, EachRegionGrantsByItselfUnlessTheDatabaseIsPinned) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::invariants_test

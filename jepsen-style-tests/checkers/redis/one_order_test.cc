@@ -6,7 +6,7 @@
 #include "jepsen-style-tests/workloads/commands.h"
 #include "node/base/rng.h"
 
-namespace kv::check {
+namespace kv::check::one_order_test {
 namespace {
 
 constexpr std::uint64_t kDataTypes = 11;  // of the workload
@@ -336,4 +336,4 @@ TEST(OneOrder, AServerAnswersAsRedisDoes) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::one_order_test

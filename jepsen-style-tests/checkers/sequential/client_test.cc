@@ -5,7 +5,7 @@
 
 #include "proto/shared/policies.h"
 
-namespace kv::sequential {
+namespace kv::sequential::client_test {
 namespace {
 
 TEST(SequentialClient, UsesEveryOperationOfEveryPolicy) {
@@ -63,4 +63,4 @@ TEST(SequentialClient, FailsOnAServerThatRejectsEverything) {
 }
 
 }  // namespace
-}  // namespace kv::sequential
+}  // namespace kv::sequential::client_test

@@ -2,11 +2,11 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::sequential {
+namespace kv::sequential::judge_test {
 namespace {
 
 // Tells the judge a history of one bucket, and asks which answers it would accept next.
-class OneServer : public testing::Test {
+class PlainAnswers : public testing::Test {
  protected:
   void use(const std::string& policy, std::int64_t ttl_ms = 0) {
     bucket_ = {policy, policy, ttl_ms};
@@ -56,7 +56,7 @@ Operation put_if_current(const Token& token) {
   return {.verb = Verb::kPut, .value = "9", .token = token, .condition = "if_current"};
 }
 
-TEST_F(OneServer, EachPolicyCombinesPutsAndADeleteRemovesAll) {
+TEST_F(PlainAnswers, EachPolicyCombinesPutsAndADeleteRemovesAll) {
   const std::map<std::string, Values> expected{{"lww", {"7"}},
                                                {"register", {"7"}},
                                                {"strict", {"7"}},
@@ -73,7 +73,7 @@ TEST_F(OneServer, EachPolicyCombinesPutsAndADeleteRemovesAll) {
   }
 }
 
-TEST_F(OneServer, ADeleteWithAStaleTokenSparesLaterPutsExceptInLww) {
+TEST_F(PlainAnswers, ADeleteWithAStaleTokenSparesLaterPutsExceptInLww) {
   for (const std::string policy : {"siblings", "register", "max", "lww"}) {
     use(policy);
     put("1");
@@ -84,7 +84,7 @@ TEST_F(OneServer, ADeleteWithAStaleTokenSparesLaterPutsExceptInLww) {
   }
 }
 
-TEST_F(OneServer, APutWithATokenReplacesWhatItHasSeen) {
+TEST_F(PlainAnswers, APutWithATokenReplacesWhatItHasSeen) {
   use("siblings");
   put("a");
   const Token token = read_token({"a"});
@@ -93,7 +93,7 @@ TEST_F(OneServer, APutWithATokenReplacesWhatItHasSeen) {
   must_read({"b", "c"});
 }
 
-TEST_F(OneServer, TheFirstWriteWinsUntilItExpires) {
+TEST_F(PlainAnswers, TheFirstWriteWinsUntilItExpires) {
   use("fww");
   put("a", 100);
   EXPECT_EQ(codes({.verb = Verb::kPut}), Values{"ALREADY_EXISTS"});
@@ -101,7 +101,7 @@ TEST_F(OneServer, TheFirstWriteWinsUntilItExpires) {
   EXPECT_EQ(codes({.verb = Verb::kPut}), Values{"OK"});
 }
 
-TEST_F(OneServer, AModifiedValueKeepsItsExpiry) {
+TEST_F(PlainAnswers, AModifiedValueKeepsItsExpiry) {
   put("a", 100);
   pass(60);
   Operation modify = put_if_current(read_token({"a"}));
@@ -112,7 +112,7 @@ TEST_F(OneServer, AModifiedValueKeepsItsExpiry) {
   must_read({});
 }
 
-TEST_F(OneServer, AFalseFlagIsAbsent) {
+TEST_F(PlainAnswers, AFalseFlagIsAbsent) {
   use("flag");
   const Operation create{.verb = Verb::kPut, .value = "true", .condition = "if_absent"};
   did(create);
@@ -121,7 +121,7 @@ TEST_F(OneServer, AFalseFlagIsAbsent) {
   EXPECT_EQ(codes(create), Values{"OK"});
 }
 
-TEST_F(OneServer, IfCurrentFailsAfterAPutADeleteOrAnExpiry) {
+TEST_F(PlainAnswers, IfCurrentFailsAfterAPutADeleteOrAnExpiry) {
   const Token of_nothing = read_token({});
   EXPECT_EQ(codes(put_if_current(of_nothing)), Values{"OK"});
   put("a", 100);
@@ -136,7 +136,7 @@ TEST_F(OneServer, IfCurrentFailsAfterAPutADeleteOrAnExpiry) {
   EXPECT_EQ(codes(put_if_current(of_b)), Values{"ABORTED"});
 }
 
-TEST_F(OneServer, IfCurrentFailsOnceOneSiblingHasExpired) {
+TEST_F(PlainAnswers, IfCurrentFailsOnceOneSiblingHasExpired) {
   use("siblings");
   put("a");
   put("b", 100);
@@ -145,7 +145,7 @@ TEST_F(OneServer, IfCurrentFailsOnceOneSiblingHasExpired) {
   EXPECT_EQ(codes(put_if_current(token)), Values{"ABORTED"});
 }
 
-TEST_F(OneServer, ACounterMayAbortADeleteOnlyAfterALaterIncrement) {
+TEST_F(PlainAnswers, ACounterMayAbortADeleteOnlyAfterALaterIncrement) {
   use("counter");
   did({.verb = Verb::kAdd, .value = "5"});
   const Operation reset{.verb = Verb::kDelete, .token = read_token({"5"})};
@@ -157,7 +157,7 @@ TEST_F(OneServer, ACounterMayAbortADeleteOnlyAfterALaterIncrement) {
   must_read({"-2"});
 }
 
-TEST_F(OneServer, AStrictAdditionReturnsTheSumAndKeepsTheExpiry) {
+TEST_F(PlainAnswers, AStrictAdditionReturnsTheSumAndKeepsTheExpiry) {
   use("strict");
   put("5", 100);
   EXPECT_FALSE(accepts({.verb = Verb::kAdd, .value = "2"}, {.values = {"2"}}));
@@ -166,7 +166,7 @@ TEST_F(OneServer, AStrictAdditionReturnsTheSumAndKeepsTheExpiry) {
   must_read({});
 }
 
-TEST_F(OneServer, EitherResultIsRightOnlyCloseToAnExpiry) {
+TEST_F(PlainAnswers, EitherResultIsRightOnlyCloseToAnExpiry) {
   use("register", 100);
   put("old", 5000);
   put("new");
@@ -178,7 +178,7 @@ TEST_F(OneServer, EitherResultIsRightOnlyCloseToAnExpiry) {
   must_read({});
 }
 
-TEST_F(OneServer, ARejectionChangesNothingButAnUnknownOutcomeMay) {
+TEST_F(PlainAnswers, ARejectionChangesNothingButAnUnknownOutcomeMay) {
   put("a");
   did({.verb = Verb::kPut, .value = "b"}, {.code = "UNAVAILABLE"});
   must_read({"a"});
@@ -187,7 +187,7 @@ TEST_F(OneServer, ARejectionChangesNothingButAnUnknownOutcomeMay) {
   EXPECT_FALSE(may_read({}));
 }
 
-TEST_F(OneServer, AMapIsListedAndClearedByPath) {
+TEST_F(PlainAnswers, AMapIsListedAndClearedByPath) {
   use("map");
   const Row city{{"k", {"address", "city"}, "register"}, {"Rome"}};
   const Row logins{{"k", {"logins"}, "counter"}, {"2"}};
@@ -201,7 +201,7 @@ TEST_F(OneServer, AMapIsListedAndClearedByPath) {
   EXPECT_TRUE(accepts(list, {.rows = {logins}}));
 }
 
-TEST_F(OneServer, AScanHasEachKeyOnceAndInOrder) {
+TEST_F(PlainAnswers, AScanHasEachKeyOnceAndInOrder) {
   const Row a{{"a"}, {"1"}}, b{{"b"}, {"1"}}, c{{"c"}, {"1"}};
   for (const Row& row : {a, b, c}) did({.verb = Verb::kPut, .address = row.address, .value = "1"});
   const Operation scan{.verb = Verb::kScan, .limit = 2};
@@ -211,4 +211,4 @@ TEST_F(OneServer, AScanHasEachKeyOnceAndInOrder) {
 }
 
 }  // namespace
-}  // namespace kv::sequential
+}  // namespace kv::sequential::judge_test

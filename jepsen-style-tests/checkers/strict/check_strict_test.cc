@@ -2,9 +2,8 @@
 
 #include "jepsen-style-tests/checkers/checkers.h"
 
-namespace kv::check {
+namespace kv::check::check_strict_test {
 namespace {
-namespace strict_test {
 
 using history::History;
 using history::Kind;
@@ -105,6 +104,5 @@ TEST(Progress, EnoughMustSucceedOnceFaultsHaveBegun) {
   EXPECT_TRUE(check(few, {.grace_us = kTurnUs}).has(Demand::kProgress));
 }
 
-}  // namespace strict_test
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::check_strict_test

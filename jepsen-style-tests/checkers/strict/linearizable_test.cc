@@ -5,9 +5,8 @@
 #include <algorithm>
 #include <random>
 
-namespace kv::check {
+namespace kv::check::linearizable_test {
 namespace {
-namespace linear_test {
 
 using Op = StrictOperation;
 using Ops = std::vector<Op>;
@@ -190,6 +189,5 @@ TEST(Linearizable, JudgesThousandsWithManyUnknownOutcomes) {
   }
 }
 
-}  // namespace linear_test
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::linearizable_test

@@ -3,7 +3,7 @@
 
 #include "jepsen-style-tests/checkers/testing/story.h"
 
-namespace kv::check {
+namespace kv::check::watch_test {
 namespace {
 
 using history::Told;
@@ -244,4 +244,4 @@ TEST(Watch, WhereADiskWasLostDotsMayBeMissingUntilAllAreEqual) {
 }
 
 }  // namespace
-}  // namespace kv::check
+}  // namespace kv::check::watch_test

@@ -4,7 +4,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::bucket_drop_test {
 namespace {
 
 using testing::AllOf;
@@ -47,4 +47,4 @@ TEST(BucketDrop, TheNameIsFreeOnceEveryNodeHasConfirmed) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::bucket_drop_test

@@ -6,7 +6,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::buckets_test {
 namespace {
 
 using testing::ElementsAre;
@@ -277,4 +277,4 @@ TEST(NewCluster, TheFirstPipelineOfRedisCommandsIsStored) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::buckets_test

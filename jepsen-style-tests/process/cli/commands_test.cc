@@ -10,7 +10,7 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "kv/codec.h"
 
-namespace kv::e2e {
+namespace kv::e2e::commands_test {
 namespace {
 
 using testing::AllOf;
@@ -458,4 +458,4 @@ TEST(Help, UsesTheStandardTerms) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::commands_test

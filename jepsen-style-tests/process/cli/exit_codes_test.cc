@@ -6,7 +6,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::exit_codes_test {
 namespace {
 
 using testing::AllOf;
@@ -155,4 +155,4 @@ TEST(ExitCodes, EveryMistakeOnTheCommandLineIsTwo) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::exit_codes_test

@@ -14,7 +14,7 @@
 #include "kv/codec.h"
 #include "proto/shared/policies.h"
 
-namespace kv::e2e {
+namespace kv::e2e::import_export_test {
 namespace {
 
 using testing::AllOf;
@@ -558,4 +558,4 @@ TEST_F(CountedImport, AfterItsTerminalWasClosedAnImportGoesOnWhereItWas) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::import_export_test

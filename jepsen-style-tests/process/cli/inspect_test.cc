@@ -4,7 +4,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::inspect_test {
 namespace {
 
 using testing::ElementsAre;
@@ -131,4 +131,4 @@ TEST_F(Inspect, ANodeThatIsDownIsNoReasonToSayThatAllAreEqual) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::inspect_test

@@ -4,7 +4,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::terminal_test {
 namespace {
 
 using testing::AllOf;
@@ -74,4 +74,4 @@ TEST_F(Terminal, NamesThePortThatIsNotForIt) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::terminal_test

@@ -14,7 +14,7 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "kv/client.h"
 
-namespace kv::e2e {
+namespace kv::e2e::watch_test {
 namespace {
 
 using testing::ElementsAre;
@@ -291,4 +291,4 @@ TEST(ClusterWatch, ATokenIsTooOldOnceItsOnlyReplicaIsLost) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::watch_test

@@ -4,7 +4,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::examples_cpp_test {
 namespace {
 
 using testing::ContainsRegex;
@@ -187,4 +187,4 @@ TEST_F(OnACluster, CallsKeepTheirTimeAndCountOnceWhateverHappensToTheNodes) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::examples_cpp_test

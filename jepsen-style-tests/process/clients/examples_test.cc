@@ -6,7 +6,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::examples_test {
 namespace {
 
 constexpr Duration kInstallLimit = std::chrono::minutes(2);  // npm fetches packages
@@ -118,4 +118,4 @@ store.close();
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::examples_test

@@ -5,7 +5,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::script_test {
 namespace {
 
 using testing::AllOf;
@@ -134,4 +134,4 @@ TEST_F(Script, APortThatIsTakenIsNamedAndNothingIsLeftRunning) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::script_test

@@ -7,7 +7,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::replication_test {
 namespace {
 
 // Faster than any sync, and all through one node: what the others hold, they were told.
@@ -121,4 +121,4 @@ TEST(Replication, AnIdleNodeUsesNoProcessor) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::replication_test

@@ -10,7 +10,7 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "kv/client.h"
 
-namespace kv::e2e {
+namespace kv::e2e::requests_test {
 namespace {
 
 using testing::HasSubstr;
@@ -234,4 +234,4 @@ TEST_F(Requests, AreRefusedWhenTheyAreTooLong) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::requests_test

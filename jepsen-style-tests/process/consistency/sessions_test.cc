@@ -8,7 +8,7 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "kv/client.h"
 
-namespace kv::e2e {
+namespace kv::e2e::sessions_test {
 namespace {
 
 using testing::HasSubstr;
@@ -114,4 +114,4 @@ TEST(Sessions, EveryWriteIsReadAtTheNextNode) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::sessions_test

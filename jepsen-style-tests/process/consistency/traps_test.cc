@@ -6,7 +6,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::traps_test {
 namespace {
 
 using testing::ElementsAre;
@@ -140,4 +140,4 @@ TEST(Traps, AWriteSupersedesExactlyTheSiblingsThatItsReadSaw) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::traps_test

@@ -9,7 +9,7 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "kv/client.h"
 
-namespace kv::e2e {
+namespace kv::e2e::ends_test {
 namespace {
 
 using testing::AllOf;
@@ -174,4 +174,4 @@ TEST(Ends, ANodeThatCrashesSaysWhyInItsLog) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::ends_test

@@ -11,7 +11,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::faults_test {
 namespace {
 
 using testing::HasSubstr;
@@ -516,4 +516,4 @@ TEST(Faults, AScanWithALimitPassesDeletedKeysWhileANodeIsDown) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::faults_test

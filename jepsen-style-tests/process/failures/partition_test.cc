@@ -5,7 +5,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::partition_test {
 namespace {
 
 using testing::AllOf;
@@ -139,4 +139,4 @@ TEST_F(Partition, OneWorksOnBothSidesAndQuorumIsRefusedOnTheSmallOne) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::partition_test

@@ -4,7 +4,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::skew_test {
 namespace {
 
 using testing::AllOf;
@@ -153,4 +153,4 @@ TEST(Skew, OfTwoNodesNeitherIsRefusedAndTheDifferenceShows) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::skew_test

@@ -10,7 +10,7 @@
 #include "jepsen-style-tests/process/harness/place.h"
 #include "jepsen-style-tests/process/harness/process.h"
 
-namespace kv::e2e {
+namespace kv::e2e::jepsen_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -154,4 +154,4 @@ TEST(Jepsen, WhatItStartedEndsWithItHoweverItEnds) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::jepsen_test

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kv::jepsen {
+namespace kv::jepsen::membership_nemesis_test {
 namespace {
 
 using testing::HasSubstr;
@@ -50,4 +50,4 @@ TEST(Disagreement, IsFoundWhereAllAgreeThatANodeIsMissingOrAChangeRuns) {
 }
 
 }  // namespace
-}  // namespace kv::jepsen
+}  // namespace kv::jepsen::membership_nemesis_test

@@ -9,7 +9,7 @@
 #include "kv/cache.h"
 #include "kv/client.h"
 
-namespace kv::e2e {
+namespace kv::e2e::security_test {
 namespace {
 
 class Security : public testing::Test {
@@ -230,4 +230,4 @@ TEST_F(Security, UsersComeBackFromABackupButNotByImport) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::security_test

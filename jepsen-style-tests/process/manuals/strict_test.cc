@@ -11,7 +11,7 @@
 #include "kv/cache.h"
 #include "kv/lock.h"
 
-namespace kv::e2e {
+namespace kv::e2e::strict_test {
 namespace {
 
 // kv lock around a command that is hard to end: it outlives SIGTERM, and so does an orphan of it in a session of its own.
@@ -256,4 +256,4 @@ TEST_F(Strict, OneNodeMayFailAndWithoutAMajorityAllIsRefused) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::strict_test

@@ -8,7 +8,7 @@
 #include "jepsen-style-tests/process/harness/browser.h"
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::browser_test {
 namespace {
 
 using testing::AllOf;
@@ -170,4 +170,4 @@ TEST(ClusterPage, ShowsRegionsAndTheLinksBetweenThem) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::browser_test

@@ -7,7 +7,7 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "jepsen-style-tests/process/harness/plans.h"
 
-namespace kv::e2e {
+namespace kv::e2e::growth_test {
 namespace {
 
 using testing::AllOf;
@@ -356,4 +356,4 @@ TEST(Growth, EmptyReplicasAnswerForNothing) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::growth_test

@@ -7,7 +7,7 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "jepsen-style-tests/process/harness/idle_clients.h"
 
-namespace kv::e2e {
+namespace kv::e2e::memory_test {
 namespace {
 
 constexpr std::uint64_t kMib = 1 << 20;
@@ -120,4 +120,4 @@ TEST(Subscribers, OneThatHasMissedAMessageOfAnotherNodeIsDisconnected) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::memory_test

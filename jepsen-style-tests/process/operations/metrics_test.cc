@@ -8,7 +8,7 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "node/api/http/testing/http_client.h"
 
-namespace kv::e2e {
+namespace kv::e2e::metrics_test {
 namespace {
 
 using testing::HasSubstr;
@@ -207,4 +207,4 @@ TEST(Metrics, ClientsAreServedAlsoIfThePortOfThePageIsTaken) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::metrics_test

@@ -13,7 +13,7 @@
 #include "jepsen-style-tests/process/harness/grpc_call.h"
 #include "jepsen-style-tests/process/harness/idle_clients.h"
 
-namespace kv::e2e {
+namespace kv::e2e::start_test {
 namespace {
 
 using testing::AllOf;
@@ -577,4 +577,4 @@ TEST(Services, HealthAndReflectionAreOn) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::start_test

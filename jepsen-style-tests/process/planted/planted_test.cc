@@ -13,7 +13,7 @@
 #include "jepsen-style-tests/process/harness/kv.h"
 #include "jepsen-style-tests/process/harness/process.h"
 
-namespace kv::e2e {
+namespace kv::e2e::planted_test {
 namespace {
 
 struct Planted {
@@ -164,4 +164,4 @@ TEST(Planted, TheProgramIsNotTakenForANode) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::planted_test

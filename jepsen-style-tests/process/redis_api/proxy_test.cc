@@ -4,7 +4,7 @@
 #include "absl/strings/str_replace.h"
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::proxy_test {
 namespace {
 
 std::string port_of(const std::string& address) { return address.substr(address.rfind(':') + 1); }
@@ -65,4 +65,4 @@ for line in sys.stdin:
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::proxy_test

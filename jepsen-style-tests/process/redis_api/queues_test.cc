@@ -8,7 +8,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::queues_test {
 namespace {
 
 constexpr Duration kInstallLimit = std::chrono::minutes(2);  // npm fetches packages
@@ -153,4 +153,4 @@ TEST(ProgramsInRegions, MergeInARegionalDatabaseAndDoEachJobOnceInAPinnedOne) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::queues_test

@@ -7,7 +7,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::redis_test {
 namespace {
 
 using testing::HasSubstr;
@@ -523,4 +523,4 @@ print(events.get_message(timeout=30)["data"].decode())
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::redis_test

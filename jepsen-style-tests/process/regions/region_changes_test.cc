@@ -4,7 +4,7 @@
 
 #include "jepsen-style-tests/process/harness/plans.h"
 
-namespace kv::e2e {
+namespace kv::e2e::region_changes_test {
 namespace {
 
 using testing::HasSubstr;
@@ -140,4 +140,4 @@ TEST(RegionChanges, OneOfThreeIsGivenUpWhileQuorumGoesOn) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::region_changes_test

@@ -4,7 +4,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::two_regions_test {
 namespace {
 
 using testing::HasSubstr;
@@ -86,4 +86,4 @@ TEST(RegionsOfTheScript, MistakesAreNamedAndMakeNothing) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::two_regions_test

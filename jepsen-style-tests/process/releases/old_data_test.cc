@@ -14,7 +14,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::old_data_test {
 namespace {
 
 using testing::HasSubstr;
@@ -378,4 +378,4 @@ TEST_P(UnfinishedOldData, IsAlsoDeletedAfterTheFormatUpgrade) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::old_data_test

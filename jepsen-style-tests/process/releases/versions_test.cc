@@ -11,7 +11,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::versions_test {
 namespace {
 
 using testing::HasSubstr;
@@ -708,4 +708,4 @@ INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithFormat2, testing::Values(kWithFor
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithFormat3, testing::Values(kWithFormat3), name_of);
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::versions_test

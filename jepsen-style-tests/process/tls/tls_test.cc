@@ -8,7 +8,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::tls_test {
 namespace {
 
 using testing::HasSubstr;
@@ -281,4 +281,4 @@ TEST_F(Tls, TheScriptChangesNothingAfterAMistake) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::tls_test

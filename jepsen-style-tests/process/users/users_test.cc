@@ -8,7 +8,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
-namespace kv::e2e {
+namespace kv::e2e::users_test {
 namespace {
 
 using testing::AllOf;
@@ -247,4 +247,4 @@ TEST_F(Users, WrongPasswordsHoldNobodyUpAndFillNeitherMemoryNorLog) {
 }
 
 }  // namespace
-}  // namespace kv::e2e
+}  // namespace kv::e2e::users_test

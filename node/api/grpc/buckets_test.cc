@@ -6,7 +6,7 @@
 
 #include "node/api/grpc/testing/service_in_process.h"
 
-namespace kv {
+namespace kv::buckets_test {
 namespace {
 
 using testing::ElementsAre;
@@ -279,4 +279,4 @@ TEST(BucketsOfASmallSide, CannotBeMadeThere) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::buckets_test

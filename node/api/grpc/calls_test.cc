@@ -4,7 +4,7 @@
 
 #include "kv/v1/status.pb.h"
 
-namespace kv {
+namespace kv::grpc_calls_test {
 namespace {
 
 TEST(Calls, AStatusCarriesItsFailureWhereGrpcToolsLook) {
@@ -49,4 +49,4 @@ TEST(Calls, AFailureFitsWhatItsClientTakes) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::grpc_calls_test

@@ -7,7 +7,7 @@
 #include "node/api/grpc/testing/service_in_process.h"
 #include "node/base/limits.h"
 
-namespace kv {
+namespace kv::inspection_test {
 namespace {
 
 using testing::ElementsAre;
@@ -179,4 +179,4 @@ TEST_F(InspectionTest, ALargeValueIsExplainedOnce) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::inspection_test

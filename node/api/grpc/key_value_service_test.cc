@@ -11,7 +11,7 @@
 #include "node/coordinator/validate.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::key_value_service_test {
 namespace {
 
 using testing::AllOf;
@@ -554,4 +554,4 @@ TEST_F(Scans, BadBoundsAreNamed) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::key_value_service_test

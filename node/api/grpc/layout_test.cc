@@ -10,7 +10,7 @@
 #include "node/api/grpc/testing/service_in_process.h"
 #include "node/base/hash.h"
 
-namespace kv {
+namespace kv::layout_test {
 namespace {
 
 class LayoutTest : public ::testing::Test {
@@ -99,4 +99,4 @@ TEST_F(LayoutTest, WhoHasItGetsItAgainOnlyWhenItHasChanged) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::layout_test

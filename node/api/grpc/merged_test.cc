@@ -4,7 +4,7 @@
 
 #include "node/api/grpc/testing/service_in_process.h"
 
-namespace kv {
+namespace kv::merged_test {
 namespace {
 
 using testing::AllOf;
@@ -208,4 +208,4 @@ TEST_F(MergedTest, WhateverAFunctionRaisesArrives) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::merged_test

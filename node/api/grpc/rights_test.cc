@@ -11,7 +11,7 @@
 #include "node/api/grpc/testing/service_in_process.h"
 #include "node/service/auth/testing/users.h"
 
-namespace kv {
+namespace kv::grpc_rights_test {
 namespace {
 
 namespace pb = google::protobuf;
@@ -229,4 +229,4 @@ TEST_F(RpcRights, HashesAreShownOnlyToWhoAsksForThem) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::grpc_rights_test

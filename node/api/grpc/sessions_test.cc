@@ -5,7 +5,7 @@
 #include "node/api/grpc/testing/service_in_process.h"
 #include "node/causality/session_codec.h"
 
-namespace kv {
+namespace kv::grpc_sessions_test {
 namespace {
 
 using testing::ElementsAre;
@@ -103,4 +103,4 @@ TEST(Sessions, ABatchTakesOneForEachOperation) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::grpc_sessions_test

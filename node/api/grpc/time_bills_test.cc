@@ -9,7 +9,7 @@
 #include "node/api/grpc/testing/service_in_process.h"
 #include "node/service/auth/testing/users.h"
 
-namespace kv {
+namespace kv::time_bills_test {
 namespace {
 
 // The shards' CPU clock goes on by `us_per_read_` in each read of a partition.
@@ -153,4 +153,4 @@ TEST_F(TimeBills, APageEndsEarlyIfMergingTakesLongAndNoKeyIsLeftOut) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::time_bills_test

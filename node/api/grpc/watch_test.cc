@@ -6,7 +6,7 @@
 
 #include "node/api/grpc/testing/service_in_process.h"
 
-namespace kv {
+namespace kv::watch_test {
 namespace {
 
 using testing::ElementsAre;
@@ -331,4 +331,4 @@ TEST(Watch, WhileMemoryIsShortAWatcherFallsBehindAndLosesNothing) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::watch_test

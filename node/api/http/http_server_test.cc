@@ -9,7 +9,7 @@
 #include "node/api/http/testing/http_client.h"
 #include "node/api/http/wire.h"
 
-namespace kv {
+namespace kv::http_server_test {
 namespace {
 
 using testing::AllOf;
@@ -243,4 +243,4 @@ TEST(RequestParser, TakesRequestsInPiecesOfAnySize) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::http_server_test

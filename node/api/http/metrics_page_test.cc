@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_split.h"
 
-namespace kv {
+namespace kv::metrics_page_test {
 namespace {
 
 using testing::AllOf;
@@ -122,4 +122,4 @@ TEST(MetricsPage, ShowsHowRequestsEndedAndHowLongTheyTook) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::metrics_page_test

@@ -5,7 +5,7 @@
 
 #include "node/api/http/testing/http_client.h"
 
-namespace kv {
+namespace kv::monitoring_test {
 namespace {
 
 using testing::HasSubstr;
@@ -92,4 +92,4 @@ TEST(Monitoring, ThePageOfTheClusterMayConnectToItsNodeAlone) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::monitoring_test

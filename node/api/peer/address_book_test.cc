@@ -6,7 +6,7 @@
 
 #include "node/ring/testing/changes.h"
 
-namespace kv {
+namespace kv::address_book_test {
 namespace {
 
 PeerIdentity saying(const std::string& client, const std::string& peer) {
@@ -47,4 +47,4 @@ TEST(AddressBook, TheConfigurationCountsForWhoHasNotLeft) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::address_book_test

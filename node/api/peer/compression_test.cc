@@ -12,7 +12,7 @@
 #include "node/base/rng.h"
 #include "node/messages/frames.h"
 
-namespace kv {
+namespace kv::compression_test {
 namespace {
 
 class Compression : public testing::Test {
@@ -84,4 +84,4 @@ TEST_F(Compression, AMessageThatIsTooLargeIsRejectedAtItsHead) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::compression_test

@@ -14,7 +14,7 @@
 #include "node/runtime/tls/handshake.h"
 #include "node/runtime/tls/setup.h"
 
-namespace kv {
+namespace kv::connection_test {
 namespace {
 
 using boost::asio::ip::tcp;
@@ -190,4 +190,4 @@ TEST(ConnectionWithTls, WhatIsSentFirstOvertakesOnlyWhatIsNotSealed) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::connection_test

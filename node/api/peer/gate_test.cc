@@ -6,7 +6,7 @@
 #include "node/ring/recovery.h"
 #include "node/ring/testing/changes.h"
 
-namespace kv {
+namespace kv::gate_test {
 namespace {
 
 PeerIdentity identity(const std::string& node, const Ring& ring) {
@@ -76,4 +76,4 @@ TEST(PeerGate, TheSidesOfARecoveryStayApart) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::gate_test

@@ -36,7 +36,7 @@ extern "C" int getaddrinfo(const char* node, const char* service, const addrinfo
   return real(node, service, hints, found);
 }
 
-namespace kv {
+namespace kv::peer_link_test {
 namespace {
 
 using boost::asio::ip::tcp;
@@ -68,4 +68,4 @@ TEST(TcpLink, APeerWhoseNameNobodyAnswersForKeepsNoOtherAway) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::peer_link_test

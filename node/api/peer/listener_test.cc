@@ -16,7 +16,7 @@
 #include "node/api/peer/control.h"
 #include "node/messages/frames.h"
 
-namespace kv {
+namespace kv::peer_listener_test {
 namespace {
 
 using boost::asio::ip::tcp;
@@ -199,4 +199,4 @@ TEST(PeerListener, WithoutFreeDescriptorsGrpcGetsConnectionsButKeepsFew) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::peer_listener_test

@@ -10,7 +10,7 @@
 
 #include "absl/synchronization/notification.h"
 
-namespace kv {
+namespace kv::names_test {
 namespace {
 
 using testing::HasSubstr;
@@ -95,4 +95,4 @@ TEST(Names, AnAddressIsNotLookedUp) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::names_test

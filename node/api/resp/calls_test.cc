@@ -10,7 +10,7 @@
 #include "node/runtime/shard/clock.h"
 #include "node/service/testing/shards_in_memory.h"
 
-namespace kv {
+namespace kv::resp_calls_test {
 namespace {
 
 struct CallsAtNode {
@@ -98,4 +98,4 @@ TEST(RedisCalls, OnlyACommandWithPartsGoesOnAfterAnUnknownOutcome) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::resp_calls_test

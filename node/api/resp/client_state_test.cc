@@ -11,7 +11,7 @@
 #include "node/api/resp/tracking/client_tracking.h"
 #include "node/api/resp/transactions/client_transaction.h"
 
-namespace kv {
+namespace kv::client_state_test {
 namespace {
 
 class ClientState : public ::testing::Test {
@@ -130,4 +130,4 @@ TEST_F(ClientState, RepliesAreSuppressedUnlessTheyEndTheConnection) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::client_state_test

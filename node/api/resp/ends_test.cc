@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/testing/redis_clients.h"
 
-namespace kv {
+namespace kv::ends_test {
 namespace {
 
 using testing::StartsWith;
@@ -191,4 +191,4 @@ TEST_F(RedisServerTest, StopsWhileClientsConnect) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::ends_test

@@ -8,7 +8,7 @@
 
 #include "node/api/resp/testing/redis_clients.h"
 
-namespace kv {
+namespace kv::memory_test {
 namespace {
 
 // A base, so that the budget outlives the server.
@@ -242,4 +242,4 @@ TEST_F(RedisMemory, AClientThatDoesNotLogInIsDisconnected) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::memory_test

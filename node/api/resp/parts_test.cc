@@ -8,7 +8,7 @@
 #include "node/api/resp/testing/redis_clients.h"
 #include "node/runtime/lua51/redis_script.h"
 
-namespace kv {
+namespace kv::parts_test {
 namespace {
 
 using testing::MatchesRegex;
@@ -354,4 +354,4 @@ TEST_F(SmallQueue, WhatWasDoneForSomeOfTheKeysIsSaid) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::parts_test

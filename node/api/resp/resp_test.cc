@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::resp_test {
 namespace {
 
 using testing::ElementsAre;
@@ -93,4 +93,4 @@ TEST(Resp, AnswersInBothVersions) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::resp_test

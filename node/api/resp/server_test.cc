@@ -12,7 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "node/api/resp/testing/redis_clients.h"
 
-namespace kv {
+namespace kv::server_test {
 namespace {
 
 using testing::HasSubstr;
@@ -499,4 +499,4 @@ TEST_F(RedisServerTest, ClientsBeyondTheLimitAreToldSo) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::server_test

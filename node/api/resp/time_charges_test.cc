@@ -8,7 +8,7 @@
 #include "node/runtime/tls/sha1.h"
 #include "node/service/auth/testing/users.h"
 
-namespace kv {
+namespace kv::time_charges_test {
 namespace {
 
 using testing::HasSubstr;
@@ -183,4 +183,4 @@ TEST_F(TimeCharges, NoShardAndNoOtherConnectionWaitsForScriptsToBeLoaded) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::time_charges_test

@@ -10,7 +10,7 @@
 
 #include "node/storage/memory_engine.h"
 
-namespace kv {
+namespace kv::publish_test {
 namespace {
 
 using testing::ElementsAre;
@@ -201,4 +201,4 @@ TEST_F(Relays, LostReceiptsDoNotCloseTheWindowForGood) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::publish_test

@@ -7,7 +7,7 @@
 
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::scan_test {
 namespace {
 
 constexpr Actor kA{0xa}, kB{0xb};
@@ -290,4 +290,4 @@ RC_GTEST_PROP(Scan, PagesAddUpToTheData, ()) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::scan_test

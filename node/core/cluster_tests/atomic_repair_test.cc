@@ -13,7 +13,7 @@
 #include "node/redis/multi_key/multi_key.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::atomic_repair_test {
 namespace {
 
 // The parameter says whether the writer's dot log is so short that a full transfer is needed.
@@ -362,4 +362,4 @@ TEST(RepairMode, AFlushedPartitionReturnsToPlainRepairOnceAllReplicasHaveTheFlus
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::atomic_repair_test

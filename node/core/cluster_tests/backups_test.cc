@@ -9,7 +9,7 @@
 #include "node/storage/collections.h"
 #include "node/strict/fence_floor.h"
 
-namespace kv::sim {
+namespace kv::sim::backups_test {
 namespace {
 
 class Backups : public ::testing::Test {
@@ -244,4 +244,4 @@ TEST_F(Backups, ARaisedFloorHoldsForEveryKeyAndCoordinator) {
 }
 
 }  // namespace
-}  // namespace kv::sim
+}  // namespace kv::sim::backups_test

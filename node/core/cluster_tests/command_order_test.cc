@@ -8,7 +8,7 @@
 #include "node/redis/exec.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::command_order_test {
 namespace {
 
 class CommandOrder : public testing::Test, public sim::Observer {
@@ -338,4 +338,4 @@ TEST_F(CommandOrder, ACommandWhosePredecessorIsLostForGoodDoesNotWaitForEver) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::command_order_test

@@ -5,7 +5,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::commands_test {
 namespace {
 
 using redis::say;
@@ -272,4 +272,4 @@ TEST(RedisNode, WhatExpiresIsDeletedAsFastAsItWasWritten) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::commands_test

@@ -5,7 +5,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::convergence_test {
 namespace {
 
 using sim::Cluster;
@@ -330,4 +330,4 @@ TEST(SimulatedClusterDeathTest, FailsOnceItHasUsedUpItsEvents) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::convergence_test

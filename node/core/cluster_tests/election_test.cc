@@ -8,7 +8,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::election_test {
 namespace {
 
 using redis::say;
@@ -186,4 +186,4 @@ TEST_F(PrimaryWithoutSpace, LetsAnotherTakeOver) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::election_test

@@ -9,7 +9,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::epochs_test {
 namespace {
 
 using testing::HasSubstr;
@@ -417,4 +417,4 @@ TEST_F(FencingInRegions, QuorumNeedsThePinnedRegionsMajority) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::epochs_test

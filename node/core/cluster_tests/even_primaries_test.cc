@@ -9,7 +9,7 @@
 
 #include "node/core/testing/cluster.h"
 
-namespace kv {
+namespace kv::even_primaries_test {
 namespace {
 
 using testing::UnorderedElementsAre;
@@ -202,4 +202,4 @@ TEST(EvenPrimaries, AnUnshardedDatabaseKeepsItsPrimary) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::even_primaries_test

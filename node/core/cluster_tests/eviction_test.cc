@@ -10,7 +10,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::eviction_test {
 namespace {
 
 using redis::Eviction;
@@ -296,4 +296,4 @@ TEST_P(SizeLimit, ReplicatedWritesAreNeverRejected) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::eviction_test

@@ -10,7 +10,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::lagging_coordinator_test {
 namespace {
 
 constexpr std::array kCausalKeys = {"siblings:k", "custom:k", "register:k", "fww:k",
@@ -308,4 +308,4 @@ TEST(ReusedKeys, AnExpiredRedisKeyThatIsWrittenAgainIsNoConflict) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::lagging_coordinator_test

@@ -6,7 +6,7 @@
 
 #include "node/core/testing/cluster.h"
 
-namespace kv::sim {
+namespace kv::sim::large_reads_test {
 namespace {
 
 class LargeReads : public ::testing::Test {
@@ -144,4 +144,4 @@ TEST_F(LargeReads, FullBuffersSlowThemAndNoSmallRead) {
 }
 
 }  // namespace
-}  // namespace kv::sim
+}  // namespace kv::sim::large_reads_test

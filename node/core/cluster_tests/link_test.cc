@@ -7,7 +7,7 @@
 #include "node/redis/executor/traits.h"
 #include "node/redis/table/commands.h"
 
-namespace kv {
+namespace kv::core_link_test {
 namespace {
 
 class Link : public testing::Test, public sim::Observer {
@@ -311,4 +311,4 @@ TEST_F(Link, ConvergesThoughMessagesAreLostRepeatedAndReordered) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::core_link_test

@@ -8,7 +8,7 @@
 
 #include "node/core/testing/cluster.h"
 
-namespace kv::sim {
+namespace kv::sim::local_level_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -285,4 +285,4 @@ TEST_F(LocalLevel, WithoutRegionsPeersAreSentQuorum) {
 }
 
 }  // namespace
-}  // namespace kv::sim
+}  // namespace kv::sim::local_level_test

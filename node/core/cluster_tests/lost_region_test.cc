@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/core/testing/cluster.h"
 
-namespace kv {
+namespace kv::lost_region_test {
 namespace {
 
 // The parameter is a seed. Even ones have 3 + 3 nodes, odd ones 3 + 1 + 3; the last three are lost.
@@ -124,4 +124,4 @@ TEST_P(LostRegion, NoQuorumReadIsStaleAndNothingOfItsNodesIsMergedLater) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::lost_region_test

@@ -10,7 +10,7 @@
 #include "node/redis/table/commands.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::one_order_test {
 namespace {
 
 using redis::say;
@@ -137,4 +137,4 @@ TEST_F(OneOrder, ATransactionReplacesWhatItsClientHasRead) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::one_order_test

@@ -10,7 +10,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::primaries_test {
 namespace {
 
 using testing::HasSubstr;
@@ -344,4 +344,4 @@ TEST_F(PrimariesByAPlan, EachNewRegionElectsOneThatHasWhatItsClientsHaveSeen) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::primaries_test

@@ -18,7 +18,7 @@
 #include "node/feed/feed.h"
 #include "node/redis/table/commands.h"
 
-namespace kv::sim {
+namespace kv::sim::readers_test {
 namespace {
 
 // What a reader shows of the key "k": an entry such as "h/field=value" for each leaf. Expiry leaves
@@ -446,4 +446,4 @@ TEST(VisibleScans, TheSearchThroughDeadLeavesIsBounded) {
 }
 
 }  // namespace
-}  // namespace kv::sim
+}  // namespace kv::sim::readers_test

@@ -10,7 +10,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/core/testing/work_meter.h"
 
-namespace kv {
+namespace kv::rebuild_test {
 namespace {
 
 using Work = sim::WorkMeter::Work;
@@ -334,4 +334,4 @@ TEST_F(LargeGarbage, LazilyDeletedKeys) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::rebuild_test

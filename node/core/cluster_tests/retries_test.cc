@@ -4,7 +4,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/messages/group_codec.h"
 
-namespace kv::sim {
+namespace kv::sim::retries_test {
 namespace {
 
 using Values = std::vector<std::string>;
@@ -336,4 +336,4 @@ TEST(LaterWins, AlsoIfAPageBringsTheLossOfAWriteAheadOfTheWrite) {
 }
 
 }  // namespace
-}  // namespace kv::sim
+}  // namespace kv::sim::retries_test

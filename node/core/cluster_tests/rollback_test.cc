@@ -15,7 +15,7 @@
 #include "node/redis/testing/say.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::rollback_test {
 namespace {
 
 using sim::Disk;
@@ -499,4 +499,4 @@ TEST_P(Failover, ATailStaysOnceAnEmptyReplicaHasCopiedIt) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::rollback_test

@@ -5,7 +5,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::scrub_test {
 namespace {
 
 using sim::Cluster;
@@ -186,4 +186,4 @@ TEST(ScrubRest, APassBeginsOnlyAfterTheRestSinceTheLast) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::scrub_test

@@ -12,7 +12,7 @@
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/testing/say.h"
 
-namespace kv {
+namespace kv::slow_primary_test {
 namespace {
 
 class OneServer : public testing::Test, public sim::Observer {
@@ -477,4 +477,4 @@ TEST_F(OneServer, AWriteForTheDiskSurvivesALossOfPowerEverywhere) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::slow_primary_test

@@ -9,7 +9,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/replica/requests/strict_archive.h"
 
-namespace kv::sim {
+namespace kv::sim::strict_requests_test {
 namespace {
 
 class StrictRequests : public ::testing::Test {
@@ -180,4 +180,4 @@ TEST_F(StrictRequests, ThoseForgottenBeforeTheUpgradeAreNeverExecuted) {
 }
 
 }  // namespace
-}  // namespace kv::sim
+}  // namespace kv::sim::strict_requests_test

@@ -10,7 +10,7 @@
 #include "node/redis/testing/say.h"
 #include "node/strict/fence_floor.h"
 
-namespace kv::sim {
+namespace kv::sim::strict_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -501,4 +501,4 @@ TEST_F(StrictTest, ATransactionWatchesItsKeyAndMayUseNoOther) {
 }
 
 }  // namespace
-}  // namespace kv::sim
+}  // namespace kv::sim::strict_test

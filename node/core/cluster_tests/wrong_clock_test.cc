@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/core/testing/cluster.h"
 
-namespace kv {
+namespace kv::wrong_clock_test {
 namespace {
 
 class WrongClock : public testing::Test {
@@ -228,4 +228,4 @@ TEST_F(WrongClockAtSoleReplica, ErasesOnlyWhileAPeerConfirmsTheTime) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::wrong_clock_test

@@ -11,7 +11,7 @@
 
 #include "node/core/testing/cluster.h"
 
-namespace kv::sim {
+namespace kv::sim::membership_test {
 namespace {
 
 // Keeps the plans that a node shows.
@@ -394,4 +394,4 @@ TEST(Membership, ANodeThatHasNotHeardOfTheFormatStoresNothingThatItReads) {
 }
 
 }  // namespace
-}  // namespace kv::sim
+}  // namespace kv::sim::membership_test

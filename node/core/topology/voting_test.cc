@@ -12,7 +12,7 @@
 
 #include "node/storage/memory_engine.h"
 
-namespace kv {
+namespace kv::voting_test {
 namespace {
 
 constexpr std::uint64_t kVersion = 2;
@@ -187,4 +187,4 @@ TEST_F(Voters, AVoterThatHasRecoveredAnswersAgain) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::voting_test

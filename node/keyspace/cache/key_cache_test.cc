@@ -11,7 +11,7 @@
 #include "node/storage/memory_engine.h"
 #include "node/storage/record_codec.h"
 
-namespace kv {
+namespace kv::key_cache_test {
 namespace {
 
 class CountedEngine final : public storage::Readable {
@@ -254,4 +254,4 @@ TEST(KeyCache, ARecordThatIsDamagedIsNotLoaded) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::key_cache_test

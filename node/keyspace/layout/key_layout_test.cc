@@ -4,7 +4,7 @@
 
 #include "node/base/limits.h"
 
-namespace kv::layout {
+namespace kv::layout::key_layout_test {
 namespace {
 
 const storage::Bucket kDatabase{PolicyKind::kRedis, "redis0"};
@@ -41,4 +41,4 @@ TEST(Database, TheLeavesOfAKeyAreOneRangeAndNoOthersAreInIt) {
 }
 
 }  // namespace
-}  // namespace kv::layout
+}  // namespace kv::layout::key_layout_test

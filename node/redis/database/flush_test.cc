@@ -8,7 +8,7 @@
 #include "node/messages/group_codec.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::flush_test {
 namespace {
 
 constexpr std::size_t kManyKeys = 600;  // more than upkeep deletes in two turns
@@ -405,4 +405,4 @@ TEST(Flush, WakesWhoWaitsForAKeyOfItsDatabase) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::flush_test

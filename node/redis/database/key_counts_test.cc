@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::key_counts_test {
 namespace {
 
 constexpr KeyCounts::Limits kNarrow{.width = 3, .keys_at_once = 7, .idle_changes = 50};
@@ -253,4 +253,4 @@ TEST(KeyCounts, ARandomKeyIsAnyLiveKeyAboutEquallyOften) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::key_counts_test

@@ -4,7 +4,7 @@
 
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::key_listing_test {
 namespace {
 
 TEST(DatabaseView, KeysComeInPagesInTheirOrderWithTheirTypes) {
@@ -56,4 +56,4 @@ TEST(DatabaseView, WhatADroppedDatabaseOfTheOtherKindHasLeftIsPassedOver) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::key_listing_test

@@ -4,7 +4,7 @@
 
 #include "node/redis/eviction/use_times.h"
 
-namespace kv::redis {
+namespace kv::redis::size_ranges_test {
 namespace {
 
 // The ranges [a, k2), [k2, k4), [k4, k6) and [k6, z), with 4 leaves and 400 bytes each.
@@ -71,4 +71,4 @@ TEST(UseTimes, ForgetsTheKeysThatWereUsedLongestAgo) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::size_ranges_test

@@ -18,7 +18,7 @@
 #include "node/storage/collections.h"
 #include "node/storage/memory_engine.h"
 
-namespace kv {
+namespace kv::executor_test {
 namespace {
 
 class CommandsTest : public testing::Test {
@@ -815,4 +815,4 @@ TEST_F(CommandsTest, OnAFullDiskOnlyDeletesAreTaken) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::executor_test

@@ -4,7 +4,7 @@
 
 #include "node/redis/scripts.h"
 
-namespace kv {
+namespace kv::key_locks_test {
 namespace {
 
 class KeyLocksTest : public testing::Test {
@@ -47,4 +47,4 @@ TEST_F(KeyLocksTest, AHolderKeepsGarbageCollectionOfItsPartitionAtItsOwnTime) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::key_locks_test

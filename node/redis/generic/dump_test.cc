@@ -12,7 +12,7 @@
 #include "proto/shared/rdb/payload.h"
 #include "proto/shared/rdb/reader.h"
 
-namespace kv::redis {
+namespace kv::redis::dump_test {
 namespace {
 
 struct Sample {
@@ -277,4 +277,4 @@ RC_GTEST_PROP(Dump, IsRestoredAsItWas, (std::vector<std::string> texts)) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::dump_test

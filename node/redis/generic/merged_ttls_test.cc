@@ -14,7 +14,7 @@
 #include "node/base/rng.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::merged_ttls_test {
 namespace {
 
 // Two replicas whose clocks start at 1,000 s.
@@ -493,4 +493,4 @@ TEST(MergedTtls, ExpireIsOneWriteAndALateRenewalKeepsAllOfALargeKey) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::merged_ttls_test

@@ -3,7 +3,7 @@
 
 #include "node/redis/testing/multi_key.h"
 
-namespace kv::redis {
+namespace kv::redis::sort_test {
 namespace {
 
 TEST(Sort, TakesItsOrderFromOtherKeys) {
@@ -52,4 +52,4 @@ TEST(Lcs, FindsWhatTwoStringsHaveInCommon) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::sort_test

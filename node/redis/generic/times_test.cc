@@ -8,7 +8,7 @@
 #include "node/keyspace/visible_range.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::times_test {
 namespace {
 
 std::size_t filed_times(Database& db) {
@@ -223,4 +223,4 @@ TEST(Times, BothFormatsAnswerTheSame) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::times_test

@@ -6,7 +6,7 @@
 
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::types_test {
 namespace {
 
 // A command that adds the part `i` to the key k.
@@ -140,4 +140,4 @@ INSTANTIATE_TEST_SUITE_P(Types, EveryType, testing::ValuesIn(all_types()),
                          [](const auto& each) { return to_string(each.param); });
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::types_test

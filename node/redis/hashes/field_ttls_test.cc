@@ -9,7 +9,7 @@
 #include "node/redis/testing/multi_key.h"
 #include "node/replica/anti_entropy.h"
 
-namespace kv::redis {
+namespace kv::redis::field_ttls_test {
 namespace {
 
 void pass(Database& db, std::int64_t ms) { db.set_wall(db.wall().ms + ms); }
@@ -236,4 +236,4 @@ TEST(FieldTtls, AnyNameLeavesTheDisk) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::field_ttls_test

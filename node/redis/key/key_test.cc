@@ -10,7 +10,7 @@
 #include "node/keyspace/layout/field_layout.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::key_test {
 namespace {
 
 // Calls `use` with the key "k". Nothing is stored.
@@ -105,4 +105,4 @@ TEST(ElementReader, ContinuesADeferredRead) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::key_test

@@ -5,7 +5,7 @@
 
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::names_test {
 namespace {
 
 // Around what a storage key holds of a field, and of a member of a set; and what queues keep as members, whole jobs.
@@ -106,4 +106,4 @@ TEST(Names, AMemberThatStaysKeepsItsNameWhenAnotherNodeRemovesIt) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::names_test

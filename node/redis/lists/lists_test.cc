@@ -5,7 +5,7 @@
 #include "node/redis/key/position.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::lists_test {
 namespace {
 
 TEST(Lists, PushAndPopAtBothEnds) {
@@ -110,4 +110,4 @@ TEST(Positions, ThoseChosenAtOnceDiffer) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::lists_test

@@ -4,7 +4,7 @@
 
 #include "node/redis/testing/multi_key.h"
 
-namespace kv::redis {
+namespace kv::redis::geo_test {
 namespace {
 
 TEST(Geo, PlacesAreAddedAndFound) {
@@ -59,4 +59,4 @@ TEST(Geo, ErrorsAreThoseOfRedis) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::geo_test

@@ -2,7 +2,7 @@
 
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::sorted_sets_test {
 namespace {
 
 TEST(SortedSets, ScoresAndRanks) {
@@ -116,4 +116,4 @@ TEST(SortedSets, ReplicasAddToAScoreAtOnce) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::sorted_sets_test

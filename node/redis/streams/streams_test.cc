@@ -8,7 +8,7 @@
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::streams_test {
 namespace {
 
 TEST(Streams, AddAndRead) {
@@ -392,4 +392,4 @@ TEST(StreamGroups, AreGivenEachEntryWhateverIsSplit) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::streams_test

@@ -3,7 +3,7 @@
 #include "node/redis/testing/database.h"
 #include "node/redis/testing/multi_key.h"
 
-namespace kv::redis {
+namespace kv::redis::bitmaps_test {
 namespace {
 
 TEST(Bitmaps, BitsAreSetCountedAndFound) {
@@ -78,4 +78,4 @@ TEST(Bitmaps, AreCombined) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::bitmaps_test

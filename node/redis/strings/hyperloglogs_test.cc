@@ -3,7 +3,7 @@
 #include "absl/strings/escaping.h"
 #include "node/redis/testing/multi_key.h"
 
-namespace kv::redis {
+namespace kv::redis::hyperloglogs_test {
 namespace {
 
 // "prefix1", "prefix2" ...
@@ -70,4 +70,4 @@ TEST(HyperLogLogs, WhatBothSidesOfASplitHaveAddedCounts) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::hyperloglogs_test

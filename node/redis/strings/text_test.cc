@@ -12,7 +12,7 @@
 #include "node/redis/testing/database.h"
 #include "node/redis/testing/multi_key.h"
 
-namespace kv::redis {
+namespace kv::redis::text_test {
 namespace {
 
 std::string whole_text(Database& db) { return db.run(Args{"GET", "k"}).text; }
@@ -321,4 +321,4 @@ TEST(Segments, OneThatArrivesAfterItsBaseHasGoneIsDeleted) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::text_test

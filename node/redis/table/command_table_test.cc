@@ -5,7 +5,7 @@
 
 #include <sstream>
 
-namespace kv::redis {
+namespace kv::redis::command_table_test {
 namespace {
 
 using testing::ElementsAre;
@@ -97,4 +97,4 @@ TEST(CommandTable, ArgumentsChangeTheFlags) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::command_table_test

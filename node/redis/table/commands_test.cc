@@ -8,7 +8,7 @@
 #include "node/base/limits.h"
 #include "node/redis/testing/database.h"
 
-namespace kv::redis {
+namespace kv::redis::commands_test {
 namespace {
 
 const std::string kWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value";
@@ -764,4 +764,4 @@ TEST_F(Concurrent, AKeyThatIsWrittenOnceItHasExpiredStays) {
 }
 
 }  // namespace
-}  // namespace kv::redis
+}  // namespace kv::redis::commands_test

@@ -12,7 +12,7 @@
 #include "node/storage/keys.h"
 #include "node/storage/memory_engine.h"
 
-namespace kv {
+namespace kv::request_index_test {
 namespace {
 
 // The fixture is also the disk that the index reads, so that it can count those reads.
@@ -243,4 +243,4 @@ TEST_F(RequestIndexTest, ADamagedListIsNotTakenForAnEmptyOne) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::request_index_test

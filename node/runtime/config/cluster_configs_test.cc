@@ -17,7 +17,7 @@
 #include "node/runtime/config/config.h"
 #include "node/runtime/config/sample.h"
 
-namespace kv {
+namespace kv::cluster_configs_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -151,4 +151,4 @@ TEST(Manual, HasARowForEverySettingThatBeginsAsTheListOfSettingsSays) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::cluster_configs_test

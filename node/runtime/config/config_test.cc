@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace kv {
+namespace kv::config_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -535,4 +535,4 @@ TEST(LoadConfig, ReadsAFileAndNamesItInErrors) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::config_test

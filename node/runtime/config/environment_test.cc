@@ -8,7 +8,7 @@
 
 #include "node/runtime/config/config.h"
 
-namespace kv {
+namespace kv::environment_test {
 namespace {
 
 constexpr const char* kFile = R"(cluster = "c"
@@ -81,4 +81,4 @@ TEST(Environment, LeavesOutWhatIsNoSetting) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::environment_test

@@ -5,7 +5,7 @@
 
 #include <regex>
 
-namespace kv {
+namespace kv::memory_plan_test {
 namespace {
 
 absl::StatusOr<Config> config_with(const std::string& sections) {
@@ -86,4 +86,4 @@ TEST(MemoryPlan, ABudgetThatIsTooSmallIsRejectedWithOneThatSuffices) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::memory_plan_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::config_peers_test {
 namespace {
 
 Config config_of_peers(const std::string& hosts, const std::string& self) {
@@ -39,4 +39,4 @@ TEST(Peers, OpenTheRedisPortOnlyWithAuthentication) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::config_peers_test

@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace kv {
+namespace kv::values_test {
 namespace {
 
 TEST(ParseSize, TakesIntegersAndBinaryUnits) {
@@ -107,4 +107,4 @@ TEST(IsName, TakesOneTo64OfAFewCharacters) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::values_test

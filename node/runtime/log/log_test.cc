@@ -22,7 +22,7 @@
 #include "node/runtime/log/crashes.h"
 #include "node/runtime/log/lasting.h"
 
-namespace kv::log {
+namespace kv::log::log_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -363,4 +363,4 @@ TEST_F(Crash, AfterARotationItIsInTheNewFile) {
 }
 
 }  // namespace
-}  // namespace kv::log
+}  // namespace kv::log::log_test

@@ -19,7 +19,7 @@
 #include "node/runtime/lua51/script_log.h"
 #include "node/runtime/lua51/state.h"
 
-namespace kv::scripts {
+namespace kv::scripts::redis_script_test {
 namespace {
 
 using redis::say;
@@ -791,4 +791,4 @@ TEST_F(RedisScript, NestingIsBounded) {
 }
 
 }  // namespace
-}  // namespace kv::scripts
+}  // namespace kv::scripts::redis_script_test

@@ -7,7 +7,7 @@
 
 #include "node/runtime/memory/heap_charge.h"
 
-namespace kv {
+namespace kv::budget_test {
 namespace {
 
 // A budget of 100 MiB, which is enforced when the test says so.
@@ -172,4 +172,4 @@ TEST_F(SmallBudget, WorkBorrowsFromTheCacheBeforeAClientGivesWay) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::budget_test

@@ -9,7 +9,7 @@
 #include <memory>
 #include <thread>
 
-namespace kv::storage {
+namespace kv::storage::boot_file_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -164,4 +164,4 @@ TEST_F(BootFileTest, ADistrustedDirectoryHasNoMark) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::boot_file_test

@@ -10,7 +10,7 @@
 
 #include "node/runtime/rocksdb/test_directory.h"
 
-namespace kv::storage {
+namespace kv::storage::change_log_test {
 namespace {
 
 // Removes the oldest file of the archive at the worst moment, once: after RocksDB has listed it, before it is opened.
@@ -79,4 +79,4 @@ TEST(ChangeLog, WhatIsKeptIsFoundWhileOlderFilesAreRemoved) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::change_log_test

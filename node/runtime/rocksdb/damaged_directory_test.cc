@@ -5,7 +5,7 @@
 
 #include "node/runtime/rocksdb/test_directory.h"
 
-namespace kv::storage {
+namespace kv::storage::damaged_directory_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -107,4 +107,4 @@ TEST(EmptyDirectory, IsRefusedWhereDataIsExpectedUnlessItIsMeant) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::damaged_directory_test

@@ -14,7 +14,7 @@
 #include "node/runtime/rocksdb/test_directory.h"
 #include "node/storage/keys.h"
 
-namespace kv::storage {
+namespace kv::storage::damaged_tables_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -263,4 +263,4 @@ TEST_F(DamagedTables, DamageThatEndsItsWorkIsRememberedAndTheDirectoryKeptAside)
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::damaged_tables_test

@@ -13,7 +13,7 @@
 #include "node/runtime/rocksdb/rocksdb_options.h"
 #include "node/runtime/rocksdb/test_directory.h"
 
-namespace kv::storage {
+namespace kv::storage::dead_data_test {
 namespace {
 
 using testing::ElementsAre;
@@ -295,4 +295,4 @@ TEST_F(DeadDataTest, TheEngineTicksByItself) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::dead_data_test

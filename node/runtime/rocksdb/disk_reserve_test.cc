@@ -9,7 +9,7 @@
 
 #include "node/runtime/rocksdb/test_directory.h"
 
-namespace kv::storage {
+namespace kv::storage::disk_reserve_test {
 namespace {
 
 TEST(DiskReserve, NoticesWhatAnotherProgramWrites) {
@@ -40,4 +40,4 @@ TEST(DiskReserve, NoticesWhatAnotherProgramWrites) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::disk_reserve_test

@@ -7,7 +7,7 @@
 
 #include "node/runtime/rocksdb/test_directory.h"
 
-namespace kv::storage {
+namespace kv::storage::machine_memory_test {
 namespace {
 
 class MachineMemory : public testing::Test {
@@ -62,4 +62,4 @@ TEST_F(MachineMemory, CoresFollowTheCpuLimitRoundedUp) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::machine_memory_test

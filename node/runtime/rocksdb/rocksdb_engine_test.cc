@@ -57,7 +57,7 @@ extern "C" int fdatasync(int file) {
   return static_cast<int>(::syscall(SYS_fdatasync, file));
 }
 
-namespace kv::storage {
+namespace kv::storage::rocksdb_engine_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -630,4 +630,4 @@ TEST_F(RocksdbEngineTest, WhatWasDeletedNeedNotWaitToBeGivenBack) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::rocksdb_engine_test

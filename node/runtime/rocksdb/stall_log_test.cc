@@ -11,7 +11,7 @@
 
 #include "node/runtime/rocksdb/test_directory.h"
 
-namespace kv::storage {
+namespace kv::storage::stall_log_test {
 namespace {
 
 std::string logged_at(StallLog& stall_log, WriteStalls stalls, std::int64_t second) {
@@ -61,4 +61,4 @@ TEST(StallLog, IgnoresBriefWaitsAndLogsRecurringStallsOnce) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::storage::stall_log_test

@@ -6,7 +6,7 @@
 #include <array>
 #include <numeric>
 
-namespace kv {
+namespace kv::cache_shares_test {
 namespace {
 
 class SharedKeyCache : public testing::Test {
@@ -66,4 +66,4 @@ TEST_F(SharedKeyCache, AnIdleShardKeepsItsKeysUntilAnotherNeedsTheMemory) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::cache_shares_test

@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-namespace kv {
+namespace kv::shard_clock_test {
 namespace {
 
 using std::chrono::duration_cast;
@@ -33,4 +33,4 @@ TEST(Clock, TheWallClockCountsMillisecondsSince1970) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::shard_clock_test

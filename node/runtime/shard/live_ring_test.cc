@@ -4,7 +4,7 @@
 
 #include "node/ring/plan.h"
 
-namespace kv {
+namespace kv::live_ring_test {
 namespace {
 
 Ring two_nodes() { return Ring::make({{"n1", ""}, {"n2", ""}}, 4, 2).value(); }
@@ -39,4 +39,4 @@ TEST(LiveRingTest, AShardMaySkipVersions) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::live_ring_test

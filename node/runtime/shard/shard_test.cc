@@ -21,7 +21,7 @@
 #include "node/runtime/shard/testing/gated_engine.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::shard_test {
 namespace {
 
 using testing::HasSubstr;
@@ -848,4 +848,4 @@ TEST_F(ShardDeathTest, ASyncThatFailsEndsTheProcess) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::shard_test

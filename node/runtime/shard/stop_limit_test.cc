@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-namespace kv {
+namespace kv::stop_limit_test {
 namespace {
 
 TEST(StopLimit, AProcessThatDoesNotStopIsEnded) {
@@ -18,4 +18,4 @@ TEST(StopLimit, AProcessThatDoesNotStopIsEnded) {
 TEST(StopLimit, WhoStopsInTimeDoesNotWaitForIt) { const StopLimit limit(std::chrono::hours(1)); }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::stop_limit_test

@@ -10,7 +10,7 @@
 #include "node/service/auth/testing/users.h"
 #include "node/service/testing/shards_in_memory.h"
 
-namespace kv {
+namespace kv::admission_test {
 namespace {
 
 class PlainCall final : public UnaryCall<v1::WriteResponse> {
@@ -76,4 +76,4 @@ TEST(Admission, TheDeadlineLeavesTimeForTheAnswer) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::admission_test

@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-namespace kv {
+namespace kv::request_meter_test {
 namespace {
 
 TEST(RequestMeter, CountsByKindLevelCodeAndTime) {
@@ -49,4 +49,4 @@ TEST(RequestMeter, LosesNothingThatThreadsCountAtTheSameTime) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::request_meter_test

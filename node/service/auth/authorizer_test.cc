@@ -10,7 +10,7 @@
 #include "node/service/auth/testing/users.h"
 #include "node/service/testing/shards_in_memory.h"
 
-namespace kv::auth {
+namespace kv::auth::authorizer_test {
 namespace {
 
 using Code = absl::StatusCode;
@@ -369,4 +369,4 @@ TEST(UserAdmin, BesideAnOlderNodeRightsCanBeTakenButNoUsersMade) {
 }
 
 }  // namespace
-}  // namespace kv::auth
+}  // namespace kv::auth::authorizer_test

@@ -10,7 +10,7 @@
 #include "node/service/auth/permissions.h"
 #include "node/service/auth/testing/users.h"
 
-namespace kv::auth {
+namespace kv::auth::splits_test {
 namespace {
 
 class SplitCluster : public sim::Cluster {
@@ -247,4 +247,4 @@ TEST(Splits, NeverMoreRightsThanEveryChangeInForceGivesAndNeverFewer) {
 }
 
 }  // namespace
-}  // namespace kv::auth
+}  // namespace kv::auth::splits_test

@@ -9,7 +9,7 @@
 #include "node/runtime/shard/clock.h"
 #include "node/service/testing/shards_in_memory.h"
 
-namespace kv {
+namespace kv::bucket_races_test {
 namespace {
 
 using testing::HasSubstr;
@@ -296,4 +296,4 @@ TEST_F(BucketRaces, AProposalBesideADefinitionChangesNothing) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::bucket_races_test

@@ -5,7 +5,7 @@
 
 #include "node/service/merge/sandbox.h"
 
-namespace kv::lua {
+namespace kv::lua::json_test {
 namespace {
 
 using testing::HasSubstr;
@@ -80,4 +80,4 @@ TEST(Json, AnIntegerThatWouldBeRoundedIsRefused) {
 }
 
 }  // namespace
-}  // namespace kv::lua
+}  // namespace kv::lua::json_test

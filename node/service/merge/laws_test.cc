@@ -10,7 +10,7 @@
 
 #include "node/base/limits.h"
 
-namespace kv::lua {
+namespace kv::lua::laws_test {
 namespace {
 
 using testing::AllOf;
@@ -157,4 +157,4 @@ TEST(Laws, CandidatesAreTheSameEveryTime) {
 }
 
 }  // namespace
-}  // namespace kv::lua
+}  // namespace kv::lua::laws_test

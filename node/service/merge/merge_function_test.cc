@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kv::lua {
+namespace kv::lua::merge_function_test {
 namespace {
 
 using testing::HasSubstr;
@@ -64,4 +64,4 @@ TEST(MergeFunction, ACallIsMadeOnce) {
 }
 
 }  // namespace
-}  // namespace kv::lua
+}  // namespace kv::lua::merge_function_test

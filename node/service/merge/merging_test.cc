@@ -9,7 +9,7 @@
 
 #include "node/base/limits.h"
 
-namespace kv {
+namespace kv::merging_test {
 namespace {
 
 using testing::ElementsAre;
@@ -126,4 +126,4 @@ TEST(Merging, WorkIsDoneElsewhereAndTooMuchOfItRefused) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::merging_test

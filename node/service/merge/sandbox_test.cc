@@ -6,7 +6,7 @@
 
 #include "node/base/limits.h"
 
-namespace kv::lua {
+namespace kv::lua::sandbox_test {
 namespace {
 
 using testing::AnyOf;
@@ -253,4 +253,4 @@ TEST(Sandbox, NestingIsBounded) {
 }
 
 }  // namespace
-}  // namespace kv::lua
+}  // namespace kv::lua::sandbox_test

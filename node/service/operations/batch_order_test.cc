@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_join.h"
 
-namespace kv {
+namespace kv::batch_order_test {
 namespace {
 
 class BatchOrderTest : public testing::Test {
@@ -124,4 +124,4 @@ TEST_F(BatchOrderTest, FieldsOfAMapAreOrderedSeparately) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::batch_order_test

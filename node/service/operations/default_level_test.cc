@@ -8,7 +8,7 @@
 #include "node/runtime/shard/clock.h"
 #include "node/service/testing/shards_in_memory.h"
 
-namespace kv {
+namespace kv::default_level_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -94,4 +94,4 @@ TEST_F(DefaultLevel, IsQuorumWithoutTheSettingOrWithoutRegions) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::default_level_test

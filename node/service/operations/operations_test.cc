@@ -13,7 +13,7 @@
 #include "node/runtime/shard/clock.h"
 #include "node/service/testing/shards_in_memory.h"
 
-namespace kv {
+namespace kv::operations_test {
 namespace {
 
 constexpr int kThreads = 4;
@@ -145,4 +145,4 @@ TEST(Operations, ABatchReadsAllOtherKeysAtOnceAfterManySmallAnswers) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::operations_test

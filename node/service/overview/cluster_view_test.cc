@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace kv {
+namespace kv::cluster_view_test {
 namespace {
 
 using testing::ElementsAre;
@@ -110,4 +110,4 @@ TEST_F(ClusterViewTest, AsksAFewNodesAtATime) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::cluster_view_test

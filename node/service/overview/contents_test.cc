@@ -10,7 +10,7 @@
 #include "node/storage/memory_engine.h"
 #include "node/storage/record_codec.h"
 
-namespace kv {
+namespace kv::contents_test {
 namespace {
 
 constexpr Partition kPartition{1};
@@ -109,4 +109,4 @@ TEST_F(BucketContentsTest, EstimatesWhatItHasNotRead) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::contents_test

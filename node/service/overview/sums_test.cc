@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace kv {
+namespace kv::sums_test {
 namespace {
 
 v1::ClusterOverview::Node& add_node(v1::ClusterOverview& cluster, const std::string& id,
@@ -110,4 +110,4 @@ TEST(Sums, ANodeThatHasLeftSaysSo) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::sums_test

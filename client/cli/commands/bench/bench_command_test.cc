@@ -12,7 +12,7 @@
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"
 
-namespace kv::cli {
+namespace kv::cli::bench_command_test {
 namespace {
 
 using client::testing::failure;
@@ -314,4 +314,4 @@ TEST_F(BenchCommand, RefusesWhatCannotBeMeasured) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::bench_command_test

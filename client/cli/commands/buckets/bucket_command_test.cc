@@ -4,7 +4,7 @@
 #include "client/cli/commands/testing/cli_fixture.h"
 #include "client/testing/fake_node.h"
 
-namespace kv::cli {
+namespace kv::cli::bucket_command_test {
 namespace {
 
 using client::testing::failure;
@@ -193,4 +193,4 @@ TEST_F(BucketCommand, IncrAddsOneOrWhatIsAsked) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::bucket_command_test

@@ -5,7 +5,7 @@
 #include "client/cli/commands/testing/cli_fixture.h"
 #include "client/testing/fake_cluster.h"
 
-namespace kv::cli {
+namespace kv::cli::region_test {
 namespace {
 
 class CliInRegions : public CliTest {
@@ -60,4 +60,4 @@ TEST_F(CliInRegions, WaitAtLocalCountsTheClientsRegion) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::region_test

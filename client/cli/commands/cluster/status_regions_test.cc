@@ -8,7 +8,7 @@
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"
 
-namespace kv::cli {
+namespace kv::cli::status_regions_test {
 namespace {
 
 // b and c are in eu, a is in us. Each is far from knowing what the other region has.
@@ -99,4 +99,4 @@ TEST_F(StatusOfRegions, SaysNothingOfThemInAClusterWithout) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::status_regions_test

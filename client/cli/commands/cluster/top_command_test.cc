@@ -3,7 +3,7 @@
 #include "client/cli/commands/testing/cli_fixture.h"
 #include "client/testing/fake_node.h"
 
-namespace kv::cli {
+namespace kv::cli::top_command_test {
 namespace {
 
 using ::testing::ContainsRegex;
@@ -79,4 +79,4 @@ TEST_F(TopTest, RefusesToLookAllTheTime) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::top_command_test

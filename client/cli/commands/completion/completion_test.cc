@@ -10,7 +10,7 @@
 #include "client/cli/command_line.h"
 #include "client/cli/commands/testing/cli_fixture.h"
 
-namespace kv::cli {
+namespace kv::cli::completion_test {
 namespace {
 
 // What bash offers, sorted, for a line of words of which the last is being typed.
@@ -127,4 +127,4 @@ TEST_F(CompletionCommand, PrintsTheScript) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::completion_test

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace kv::cli {
+namespace kv::cli::spool_test {
 namespace {
 
 TEST(ExportSpool, ReturnsWhatWasAddedWhereverItsMemoryEnds) {
@@ -24,4 +24,4 @@ TEST(ExportSpool, ReturnsWhatWasAddedWhereverItsMemoryEnds) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::spool_test

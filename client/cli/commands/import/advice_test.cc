@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::cli {
+namespace kv::cli::advice_test {
 namespace {
 
 constexpr const char* kAdvice = "convert it: iconv -t utf-8 FILE | kv import -";
@@ -29,4 +29,4 @@ TEST(Advice, StandardInputComesFromWhereItCame) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::advice_test

@@ -7,7 +7,7 @@
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"
 
-namespace kv::cli {
+namespace kv::cli::import_command_test {
 namespace {
 
 using client::testing::failure;
@@ -288,4 +288,4 @@ TEST_F(ImportCommand, ShowsProgressOnATerminal) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::import_command_test

@@ -9,7 +9,7 @@
 #include "client/cli/commands/testing/cli_fixture.h"
 #include "client/testing/fake_node.h"
 
-namespace kv::cli {
+namespace kv::cli::unfinished_test {
 namespace {
 
 using ::testing::AllOf;
@@ -59,4 +59,4 @@ TEST_F(UnfinishedImport, ThatAnOlderVersionLeftStopsEveryBucket) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::unfinished_test

@@ -5,7 +5,7 @@
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"
 
-namespace kv::cli {
+namespace kv::cli::conflicts_command_test {
 namespace {
 
 using client::testing::FakeNode;
@@ -171,4 +171,4 @@ TEST_F(ConflictsCommand, SaysWhatItsArgumentsLack) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::conflicts_command_test

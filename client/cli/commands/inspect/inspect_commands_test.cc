@@ -6,7 +6,7 @@
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"
 
-namespace kv::cli {
+namespace kv::cli::inspect_commands_test {
 namespace {
 
 using client::testing::FakeNode;
@@ -135,4 +135,4 @@ TEST_F(ClusterCommand, APlanThatNeverBeganHasNoDuration) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::inspect_commands_test

@@ -12,7 +12,7 @@
 #include "kv/codec.h"
 #include "kv/limits.h"
 
-namespace kv::cli {
+namespace kv::cli::session_file_test {
 namespace {
 
 using client::testing::failure;
@@ -104,4 +104,4 @@ TEST_F(SessionFileTest, IsOfOneKey) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::session_file_test

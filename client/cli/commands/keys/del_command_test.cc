@@ -7,7 +7,7 @@
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"
 
-namespace kv::cli {
+namespace kv::cli::del_command_test {
 namespace {
 
 using client::testing::failure;
@@ -274,4 +274,4 @@ TEST_F(DelCommand, TakesAwkwardKeysAsTheyAre) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::del_command_test

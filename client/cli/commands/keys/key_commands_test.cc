@@ -7,7 +7,7 @@
 #include "client/testing/sockets.h"
 #include "kv/limits.h"
 
-namespace kv::cli {
+namespace kv::cli::key_commands_test {
 namespace {
 
 using client::testing::failure;
@@ -517,4 +517,4 @@ TEST_F(KeyCommands, ATimeToLiveGoesWithThePut) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::key_commands_test

@@ -6,7 +6,7 @@
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"
 
-namespace kv::cli {
+namespace kv::cli::scan_commands_test {
 namespace {
 
 using client::testing::failure;
@@ -358,4 +358,4 @@ TEST_F(StatusCommand, FailsWhenNobodyAnswers) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::scan_commands_test

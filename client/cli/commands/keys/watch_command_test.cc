@@ -7,7 +7,7 @@
 #include "client/cli/commands/testing/cli_fixture.h"
 #include "client/testing/fake_node.h"
 
-namespace kv::cli {
+namespace kv::cli::watch_command_test {
 namespace {
 
 using client::testing::failure;
@@ -107,4 +107,4 @@ TEST_F(WatchCommand, TakesOneKeyOrPrefix) {
 }
 
 }  // namespace
-}  // namespace kv::cli
+}  // namespace kv::cli::watch_command_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::cli::migrate {
+namespace kv::cli::migrate::database_map_test {
 namespace {
 
 TEST(DatabaseMaps, ChooseAndRenumber) {
@@ -27,4 +27,4 @@ TEST(DatabaseMaps, KnowTheBucketsOfDatabases) {
 }
 
 }  // namespace
-}  // namespace kv::cli::migrate
+}  // namespace kv::cli::migrate::database_map_test

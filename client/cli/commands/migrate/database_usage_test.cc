@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kv::cli::migrate {
+namespace kv::cli::migrate::database_usage_test {
 namespace {
 
 // A cache of 1,000 bytes on two nodes, which have evicted keys before the copy.
@@ -80,4 +80,4 @@ TEST_F(WatchedDatabase, BeingOverTheLimitFailsOnlyWithEviction) {
 }
 
 }  // namespace
-}  // namespace kv::cli::migrate
+}  // namespace kv::cli::migrate::database_usage_test

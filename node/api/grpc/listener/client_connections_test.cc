@@ -14,7 +14,7 @@
 #include "node/api/grpc/listener/listener.h"
 #include "node/service/testing/shards_in_memory.h"
 
-namespace kv {
+namespace kv::client_connections_test {
 namespace {
 
 // A client of HTTP/2 that does what no library does: it stops in the midst of a call.
@@ -297,4 +297,4 @@ TEST_F(GrpcMemory, AConnectionWithoutALoginHasNoShareAndADeadline) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::client_connections_test

@@ -10,7 +10,7 @@
 #include "node/api/peer/listener.h"
 #include "node/api/peer/netns_socket.h"
 
-namespace kv {
+namespace kv::listener_test {
 namespace {
 
 using testing::AllOf;
@@ -142,4 +142,4 @@ TEST(Listener, AnAddressInAnotherNamespaceIsFourNumbersAndAPort) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::listener_test

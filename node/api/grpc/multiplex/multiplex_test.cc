@@ -13,7 +13,7 @@
 #include "node/api/grpc/testing/service_in_process.h"
 #include "node/service/auth/testing/users.h"
 
-namespace kv {
+namespace kv::multiplex_test {
 namespace {
 
 // A client of the shared stream. Operations are given in protobuf's text format.
@@ -280,4 +280,4 @@ TEST(ResultQueue, BoundsWaitingValuesAndTheSizeOfMessages) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::multiplex_test

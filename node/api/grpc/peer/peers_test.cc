@@ -34,7 +34,7 @@
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
 
-namespace kv {
+namespace kv::peers_test {
 namespace {
 
 using testing::AllOf;
@@ -693,4 +693,4 @@ TEST_F(PeerLinksTest, StoppingClosesEverySessionAndMayBeRepeated) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::peers_test

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <vector>
 
-namespace kv {
+namespace kv::password_file_test {
 namespace {
 
 using testing::HasSubstr;
@@ -50,4 +50,4 @@ TEST(PasswordFile, AChangeCountsOnlyWhenItIsValidAndComplete) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::password_file_test

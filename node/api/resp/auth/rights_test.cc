@@ -7,7 +7,7 @@
 #include "node/runtime/lua51/redis_script.h"
 #include "node/service/auth/testing/users.h"
 
-namespace kv {
+namespace kv::auth_rights_test {
 namespace {
 
 using testing::AllOf;
@@ -684,4 +684,4 @@ TEST_F(RedisRights, OverItsRateAUserIsToldHowLongToWait) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::auth_rights_test

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/testing/redis_clients.h"
 
-namespace kv {
+namespace kv::blocking_test {
 namespace {
 
 class Workers : public RedisServerTest {
@@ -106,4 +106,4 @@ TEST_F(Workers, AnEntryWakesAllReadersOfAStream) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::blocking_test

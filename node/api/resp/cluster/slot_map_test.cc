@@ -11,7 +11,7 @@
 #include "node/service/testing/shards_in_memory.h"
 #include "proto/shared/hash_slot.h"
 
-namespace kv {
+namespace kv::slot_map_test {
 namespace {
 
 constexpr std::uint16_t kMasters = 5;
@@ -97,4 +97,4 @@ TEST(SlotOwnersTest, ANodeRedirectsOnlyToAReplicaThatHasOwnedTheSlotForAWhile) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::slot_map_test

@@ -6,7 +6,7 @@
 #include "node/api/resp/testing/redis_clients.h"
 #include "node/runtime/lua51/redis_script.h"
 
-namespace kv {
+namespace kv::limits_test {
 namespace {
 
 using testing::HasSubstr;
@@ -185,4 +185,4 @@ TEST_F(MaxMemory, NoneIsSetBesideAnOlderNode) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::limits_test

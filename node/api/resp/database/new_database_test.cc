@@ -1,7 +1,7 @@
 // A database that does not exist yet, and is created while a client uses it.
 #include "node/api/resp/testing/redis_clients.h"
 
-namespace kv {
+namespace kv::new_database_test {
 namespace {
 
 using testing::HasSubstr;
@@ -145,4 +145,4 @@ TEST_F(NewDatabase, IsStrictIfTheConfigurationSaysSo) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::new_database_test

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-namespace kv {
+namespace kv::subscribers_test {
 namespace {
 
 using redis::key_events::Wanted;
@@ -76,4 +76,4 @@ TEST_F(TwoNodes, ASubscriptionIsConfirmedWhenTheOthersMakeItsEvents) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::subscribers_test

@@ -10,7 +10,7 @@
 #include "node/runtime/lua51/redis_script.h"
 #include "node/runtime/tls/sha1.h"
 
-namespace kv {
+namespace kv::transactions_test {
 namespace {
 
 class Transactions : public RedisServerTest {
@@ -127,4 +127,4 @@ TEST_F(Transactions, AScanContinuesInsideAndOutside) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::transactions_test

@@ -4,7 +4,7 @@
 
 #include "node/messages/redis_failure.h"
 
-namespace kv {
+namespace kv::pieces_test {
 namespace {
 
 class PiecesTest : public testing::Test {
@@ -42,4 +42,4 @@ TEST_F(PiecesTest, APieceThatComesTooLateIsRejected) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::pieces_test

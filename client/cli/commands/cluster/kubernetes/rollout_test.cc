@@ -7,7 +7,7 @@
 
 #include "client/cli/commands/cluster/kubernetes/quantity.h"
 
-namespace kv::cli::kubernetes {
+namespace kv::cli::kubernetes::rollout_test {
 namespace {
 
 // A letter for each pod: Missing, Terminating, Stopped, Unready or Ready. Lower case is outdated.
@@ -56,4 +56,4 @@ TEST(KubernetesQuantity, HasBinaryAndDecimalUnits) {
 }
 
 }  // namespace
-}  // namespace kv::cli::kubernetes
+}  // namespace kv::cli::kubernetes::rollout_test
