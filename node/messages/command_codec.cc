@@ -197,21 +197,21 @@ void encode_options(const CommandRequest& request,
   }
 }
 
-absl::StatusOr<decltype(Message::body)> decode_words(CommandRequest request) {
-  using Body = decltype(Message::body);
+absl::StatusOr<MessageBody> decode_words(CommandRequest request) {
   Words& words = request.args;
   if (words.empty()) return absl::InvalidArgumentError("command: it has no name");
   if (auto said = election_in(words); said.has_value())
-    return Body(ElectionMessage{request.request, *std::move(said), std::move(request.after)});
+    return MessageBody(
+        ElectionMessage{request.request, *std::move(said), std::move(request.after)});
   if (words.size() == 3 && words.front() == kPublished)
-    return Body(Published{request.request,
-                          {std::move(words[1]), std::move(words[2])},
-                          request.follows,
-                          std::move(request.database)});
+    return MessageBody(Published{request.request,
+                                 {std::move(words[1]), std::move(words[2])},
+                                 request.follows,
+                                 std::move(request.database)});
   if (words.front() == kProgressQuery)
-    return Body(ProgressQuery{request.request, request.follows, request.is_patient});
+    return MessageBody(ProgressQuery{request.request, request.follows, request.is_patient});
   decode_options(request);
-  return Body(std::move(request));
+  return MessageBody(std::move(request));
 }
 
 RedisReply decode_older_error(RedisReply error, std::string_view command, const std::string& node,

@@ -22,7 +22,7 @@ CommandRequest as_command(const ProgressQuery& message);
 void encode_options(const CommandRequest& request, absl::FunctionRef<void(const std::string&)> add);
 
 // The message that the words in `request.args` stand for.
-absl::StatusOr<decltype(Message::body)> decode_words(CommandRequest request);
+absl::StatusOr<MessageBody> decode_words(CommandRequest request);
 
 // An older node says what an error means by its first word alone. Returns the error as this release
 // would have sent it. `too_large`: the answer if that node takes no commands in pieces.

@@ -39,11 +39,10 @@ struct Effects {
       topology;  // a later version of it, which all shards of the node are to be told of (NewTopology); or empty
   Instant wake_at = kNever;
 
-  void send(NodeIndex to, Partition partition, decltype(Message::body) body) {
+  void send(NodeIndex to, Partition partition, MessageBody body) {
     send(Envelope::Recipients{to}, partition, std::move(body), false);
   }
-  void send(Envelope::Recipients to, Partition partition, decltype(Message::body) body,
-            bool can_wait) {
+  void send(Envelope::Recipients to, Partition partition, MessageBody body, bool can_wait) {
     messages.push_back({std::move(to), {partition, std::move(body)}, can_wait});
   }
 

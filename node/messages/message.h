@@ -634,15 +634,33 @@ struct TimelineStatus {
   bool operator==(const TimelineStatus&) const = default;
 };
 
+using MessageVariant =
+    std::variant<Delta, Ack, ReadRequest, ReadReply, ForwardRequest, ForwardReply, ScanChunkRequest,
+                 ScanChunkReply, Probe, SyncRequest, SyncPage, Repair, WriteQuery, WriteAnswer,
+                 ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
+                 TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer,
+                 RecoveryRequest, RecoveryReply, StrictRequest, StrictReply, ProgressQuery,
+                 Published, ElectionMessage, Group, Statement, Retraction, FormatReport, Receipt,
+                 TimelineStatus>;
+
+// A MessageVariant whose special members are defined in message.cc. They are slow to compile, and
+// every part of the node uses them.
+struct MessageBody : MessageVariant {
+  using MessageVariant::MessageVariant;
+  using MessageVariant::operator=;
+  MessageBody() = default;
+  MessageBody(const MessageBody& other);
+  MessageBody(MessageBody&& other) noexcept;
+  MessageBody& operator=(const MessageBody& other);
+  MessageBody& operator=(MessageBody&& other) noexcept;
+  ~MessageBody();
+
+  bool operator==(const MessageBody& other) const;
+};
+
 struct Message {
   Partition partition;
-  std::variant<Delta, Ack, ReadRequest, ReadReply, ForwardRequest, ForwardReply, ScanChunkRequest,
-               ScanChunkReply, Probe, SyncRequest, SyncPage, Repair, WriteQuery, WriteAnswer,
-               ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
-               TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer, RecoveryRequest,
-               RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage,
-               Group, Statement, Retraction, FormatReport, Receipt, TimelineStatus>
-      body;
+  MessageBody body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there
   // first (TopologyFence).
   std::uint64_t version = 1;

@@ -501,9 +501,7 @@ class Reader {
     return decoded.value_or(Attempt{});
   }
 
-  decltype(Message::body) words(CommandRequest request) {
-    return take(decode_words(std::move(request)));
-  }
+  MessageBody words(CommandRequest request) { return take(decode_words(std::move(request))); }
 
   std::string key(const std::string& key) {
     require(storage::is_storage_key(key), "key: no policy, no bucket or a size out of range");
@@ -804,7 +802,7 @@ RedisReply decode(Reader& in, const Record::RedisReply& record) {
   return reply;
 }
 
-decltype(Message::body) decode(Reader& in, const Record::CommandRequest& record) {
+MessageBody decode(Reader& in, const Record::CommandRequest& record) {
   CommandRequest request{{record.request(), record.timeout_ms(), WallMs{record.until_ms()}},
                          record.database(),
                          {record.args().begin(), record.args().end()},
@@ -843,7 +841,7 @@ VoteReply decode(Reader&, const Record::VoteReply& record) {
 
 TopologyNews decode(Reader&, const Record::TopologyNews& record) { return {record.document()}; }
 
-decltype(Message::body) decode(Reader& in, const Record::MoveReport& record) {
+MessageBody decode(Reader& in, const Record::MoveReport& record) {
   if (record.entries().empty()) return FormatReport{std::max(record.format(), 2U)};
   MoveReport report;
   for (const auto& each : record.entries()) {

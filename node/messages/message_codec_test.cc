@@ -9,7 +9,7 @@
 #include "node/messages/group_codec.h"
 #include "node/storage/keys.h"
 
-namespace kv {
+namespace kv::message_codec_test {
 namespace {
 
 using Record = v1::PeerMessage;
@@ -204,7 +204,7 @@ StrictReply any_strict_reply() {
   return {up_to(9), result};
 }
 
-decltype(Message::body) any_body(std::size_t kind) {
+MessageBody any_body(std::size_t kind) {
   const auto number = [] { return static_cast<std::uint32_t>(up_to(UINT32_MAX)); };
   switch (kind) {
     case 0:
@@ -357,7 +357,7 @@ decltype(Message::body) any_body(std::size_t kind) {
   }
 }
 
-constexpr std::size_t kKinds = std::variant_size_v<decltype(Message::body)>;
+constexpr std::size_t kKinds = std::variant_size_v<MessageVariant>;
 
 RC_GTEST_PROP(MessageCodec, EveryKindRoundTrips, ()) {
   const Partition partition{
@@ -502,7 +502,7 @@ TEST(MessageCodec, ElectionsAndPublicationsTravelAsTheCommandsOfReleasedNodes) {
   const auto said = [](election::Body body) {
     return ElectionMessage{7, std::move(body), Clock{kDot}};
   };
-  const std::vector<std::pair<decltype(Message::body), Words>> cases = {
+  const std::vector<std::pair<MessageBody, Words>> cases = {
       {said(election::Announcement{-1}), {"home", "-1"}},
       {said(election::Candidacy{3, 2, true}), {"home: may I", "3", "2", "1"}},
       {said(election::Consent{3, true}), {"home: yes", "3", "1"}},
@@ -632,4 +632,4 @@ TEST(MessageCodec, RefusesUnknownKindsAndPartitionsOutOfRange) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::message_codec_test

@@ -8,7 +8,7 @@
 #include "node/storage/keys.h"
 #include "node/storage/memory_engine.h"
 
-namespace kv {
+namespace kv::events_test {
 namespace {
 
 using testing::ElementsAre;
@@ -46,7 +46,7 @@ class OneCore : public testing::Test {
     core_->step(std::move(event), now());
     return flush();
   }
-  Effects hear(NodeIndex from, decltype(Message::body) body, Partition partition = kP) {
+  Effects hear(NodeIndex from, MessageBody body, Partition partition = kP) {
     return step(FromPeer{from, {partition, std::move(body)}});
   }
   Effects write(Level level, Durability durability = Durability::kOs,
@@ -430,11 +430,10 @@ TEST_F(OneCore, APeerThatKnowsMoreOfThisNodeThanItselfMakesItTakeANewActor) {
 
 TEST_F(OneCore, MessagesAboutPartitionsThatAreNotSharedAreIgnored) {
   connect_all();
-  for (const decltype(Message::body)& body :
-       {decltype(Message::body){delta(1)}, decltype(Message::body){Ack{Clock{{kForeign, 1}}, true}},
-        decltype(Message::body){Probe{1, 1}}, decltype(Message::body){SyncRequest{}},
-        decltype(Message::body){SyncPage{}}, decltype(Message::body){ReadRequest{1, kKey}},
-        decltype(Message::body){ScanChunkRequest{1, "", "", 1, 1}}})
+  for (const MessageBody& body :
+       {MessageBody{delta(1)}, MessageBody{Ack{Clock{{kForeign, 1}}, true}},
+        MessageBody{Probe{1, 1}}, MessageBody{SyncRequest{}}, MessageBody{SyncPage{}},
+        MessageBody{ReadRequest{1, kKey}}, MessageBody{ScanChunkRequest{1, "", "", 1, 1}}})
     EXPECT_TRUE(hear(kPeer, body, Partition{9}).messages.empty());
 }
 
@@ -622,4 +621,4 @@ TEST_F(Publications, AnEarlierVersionNamesNoneAndSeemsToLoseNone) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::events_test

@@ -2,12 +2,12 @@
 
 #include <gtest/gtest.h>
 
-namespace kv {
+namespace kv::topology_fence_test {
 namespace {
 
 class FenceAtVersionOne : public testing::Test {
  protected:
-  bool holds(std::uint16_t from, decltype(Message::body) body, std::uint64_t version) {
+  bool holds(std::uint16_t from, MessageBody body, std::uint64_t version) {
     FromPeer event{NodeIndex{from}, {Partition{0}, std::move(body), version}};
     return fence_.hold_message(event);
   }
@@ -33,4 +33,4 @@ TEST_F(FenceAtVersionOne, LetsAReadReplyOfOnlyTheNextVersionPass) {
 }
 
 }  // namespace
-}  // namespace kv
+}  // namespace kv::topology_fence_test

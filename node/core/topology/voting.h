@@ -87,7 +87,7 @@ class Voting {
   void put_record(storage::WriteBatch& batch);
   struct Outgoing {
     NodeIndex to;
-    decltype(Message::body) body;
+    MessageBody body;
   };
   std::vector<Outgoing> take_requests() { return std::exchange(requests_, {}); }
   std::vector<Outgoing> take_replies() { return std::exchange(replies_, {}); }
