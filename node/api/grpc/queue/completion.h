@@ -1,6 +1,7 @@
 // The tags that the node gives to gRPC's completion queues.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -20,6 +21,12 @@ class Completion {
   // kept alive until the handler has returned.
   void* tag(std::shared_ptr<void> owner) {
     owner_ = std::move(owner);
+    return publish();
+  }
+  // Returns the tag again, for an operation that starts some time after tag(). The handler sees
+  // everything that this thread has written until now.
+  void* publish() {
+    is_published_.store(true, std::memory_order_release);
     return this;
   }
   // Releases the owner of a tag that gRPC will never return.
@@ -28,6 +35,7 @@ class Completion {
   // Handles what a completion queue has returned.
   static void run(void* tag, bool ok) {
     Completion& completion = *static_cast<Completion*>(tag);
+    static_cast<void>(completion.is_published_.load(std::memory_order_acquire));
     const std::shared_ptr<void> owner = std::move(completion.owner_);
     completion.handler_(ok);
   }
@@ -35,6 +43,9 @@ class Completion {
  private:
   const std::function<void(bool)> handler_;
   std::shared_ptr<void> owner_;
+  // gRPC orders the start of an operation before its completion, but inside the packaged library,
+  // where the thread sanitizer cannot see it. This variable makes that order visible.
+  std::atomic<bool> is_published_ = false;
 };
 
 }  // namespace kv

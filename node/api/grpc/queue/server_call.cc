@@ -24,7 +24,7 @@ void ServerCall::on_arrived(bool ok) {
   // The server stops. gRPC does not report the end of a call that never began.
   if (!ok) return closed_.abandon();
   method_->expect_call(method_);
-  finish_tag_ = finished_.tag(shared_from_this());
+  finished_.tag(shared_from_this());  // The call lives until it is finished.
   if (method_->clients != nullptr) connection_.attach(*method_->clients, context_);
   note_arrival();
   start();

@@ -49,7 +49,7 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Runs at most once, after start() has returned, and possibly after the call was finished.
   virtual void on_cancelled() {}
 
-  void* finish_tag() { return finish_tag_; }
+  void* finish_tag() { return finished_.publish(); }
 
  private:
   // Tells connection() what has arrived with the call.
@@ -63,7 +63,6 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   Completion arrived_;
   Completion closed_;
   Completion finished_;
-  void* finish_tag_ = nullptr;
   std::atomic<bool> is_cancelled_ = false;
   std::atomic<int> events_before_report_ = 2;  // the return of start(), and the cancellation
 };
