@@ -9,7 +9,7 @@ execute_process(COMMAND "${PROJECT_SOURCE_DIR}/scripts/engine" ${engine_options}
                 OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 # A folder that was configured before takes the new one, too.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/scripts/engine"
-             "${PROJECT_SOURCE_DIR}/cmake/engine_build.cmake")
+             "${PROJECT_SOURCE_DIR}/cmake/engine_build.cmake" "${PROJECT_SOURCE_DIR}/cmake/gcc_options.cmake")
 set(KV_ENGINE "${engine}" CACHE INTERNAL "For scripts/build, which configures again when the engine is another")
 find_library(KV_LZ4_ARCHIVE NAMES liblz4.a lz4 REQUIRED)
 # Debian 13 builds LZ4 without its own copy of xxHash.

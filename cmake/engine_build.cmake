@@ -2,6 +2,7 @@
 
 set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG -w")
+include("${CMAKE_CURRENT_LIST_DIR}/gcc_options.cmake")
 # Several of its files use uint64_t without <cstdint>, which the standard library of GCC 15 no longer includes for them.
 if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
   string(APPEND CMAKE_CXX_FLAGS_RELEASE " -include cstdint")
@@ -24,20 +25,58 @@ function(kv_leave_out_unused_parts)
   set(sources ${all})
   foreach(unused
       "^(test_util|tools|utilities)/"
-      "^db/(c|experimental|repair)\\.cc"
+      "^db/(c|experimental|repair|blob/blob_log_sequential_reader)\\.cc"
       "^db/db_impl/(compacted_db_impl|db_impl_(debug|follower|readonly|secondary))\\.cc"
-      "^env/fs_(on_demand|remap)\\.cc"
-      "^table/sst_file_(dumper|reader)\\.cc")
+      "^env/fs_on_demand\\.cc"
+      "^file/readahead_raf\\.cc"
+      "^memory/(jemalloc_nodump_allocator|memkind_kmem_allocator|memory_allocator)\\.cc"
+      "^monitoring/(histogram_windowing|thread_status_impl|thread_status_util_debug)\\.cc"
+      "^table/(adaptive/|sst_file_(dumper|reader)\\.cc)"
+      "^util/(async_file_reader|stderr_logger)\\.cc")
     list(FILTER sources EXCLUDE REGEX "${unused}")
   endforeach()
   # What the rest refers to, though only by the names that an options file may contain.
-  list(FILTER all INCLUDE REGEX "^env/fs_remap|^utilities/(\
-(compaction_filters|merge_operators|table_properties_collectors|trace|write_batch_with_index)/|\
+  list(FILTER all INCLUDE REGEX "^utilities/(\
+(compaction_filters|merge_operators|table_properties_collectors|write_batch_with_index)/|trace/replayer_impl|\
 (compaction_filters|counted_fs|env_timed|merge_operators|object_registry|wal_filter)\\.cc|\
 transactions/snapshot_checker\\.cc)")
-  set_target_properties(rocksdb PROPERTIES SOURCES "${sources};${all}" UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 30)
+  set_target_properties(rocksdb PROPERTIES SOURCES "${sources};${all}" UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 48)
 endfunction()
 cmake_language(DEFER CALL kv_leave_out_unused_parts)
+
+# Half of the rest runs only once for each file or database, or for features that Dunlin does not turn on. That goes into the library
+# rocksdb_cold, which is compiled with -Og. Remove a feature from this list when node/runtime/rocksdb begins to use it.
+function(kv_split_off_cold_parts)
+  get_target_property(cold rocksdb SOURCES)
+  set(hot ${cold})
+  foreach(part
+      "cache/(charged_cache|clock_cache|compressed_secondary_cache|secondary_cache_adapter|tiered_secondary_cache)\\.cc"
+      "db/blob/blob_(file_|garbage|log_|source)"
+      "db/compaction/(compaction_picker|compaction_service_job|sst_partitioner)"
+      "db/db_impl/db_impl_(compaction_flush|experimental|files|open)\\.cc"
+      "db/(convenience|db_filesnapshot|db_info_dumper|error_handler|event_helpers|flush_job|forward_iterator|internal_stats)\\.cc"
+      "db/(external_sst_file_ingestion_job|import_column_family_job|periodic_task_scheduler|version_builder|version_edit|wal_edit)"
+      "env/(env_chroot|env_encryption|file_system_tracer|fs_remap|mock_env)\\.cc"
+      "file/(delete_scheduler|file_util|filename|sst_file_manager_impl)\\.cc"
+      "logging/auto_roll_logger\\.cc"
+      "memtable/(hash_linklist_rep|hash_skiplist_rep|vectorrep|wbwi_memtable)\\.cc"
+      "monitoring/(in_memory_stats_history|persistent_stats_history|statistics)\\.cc"
+      "options/(cf_options|configurable|customizable|db_options|options_helper|options_parser)\\.cc"
+      "table/(cuckoo/|plain/|sst_file_writer\\.cc|table_properties\\.cc)"
+      "table/block_based/(block_based_table_factory|hash_index_reader|partitioned_)"
+      "trace_replay/"
+      "util/(file_checksum_helper|ribbon_config)\\.cc"
+      "utilities/([^t]|trace/|table_properties_collectors/compact_for_tiering)")
+    list(FILTER hot EXCLUDE REGEX "^${part}")
+  endforeach()
+  list(REMOVE_ITEM cold ${hot})
+  set_target_properties(rocksdb PROPERTIES SOURCES "${hot}")
+  add_library(rocksdb_cold STATIC ${cold})
+  target_include_directories(rocksdb_cold PRIVATE "$<TARGET_PROPERTY:rocksdb,INCLUDE_DIRECTORIES>")
+  target_compile_options(rocksdb_cold PRIVATE -Og)
+  set_target_properties(rocksdb_cold PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 40)
+endfunction()
+cmake_language(DEFER CALL kv_split_off_cold_parts)
 
 # Each batch in the log has a CRC32C. Processors compute it many times as fast as a table gives it, but for a few, and virtual
 # machines that imitate those. RocksDB chooses when it is compiled. So its source is compiled in both ways, and a node chooses.

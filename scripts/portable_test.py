@@ -18,7 +18,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-TOOLS = "awk bash cat cp curl cut df dirname dpkg env flock fold g++ grep gzip id mkdir mv nproc rm sed sha256sum sort tail tar tr"
+TOOLS = "awk bash cat cp curl cut df dirname dpkg env flock fold g++ grep gzip id mkdir mv nm nproc rm sed sha256sum sort tail tar tr"
 
 
 class Case(unittest.TestCase):
@@ -73,9 +73,9 @@ class Setup(Case):
         self.system(DEBIAN_12, {"clang-tidy-19": "1:19.1"})
         self.assertEqual(self.setup("lint").stdout.split(), ["clang-tidy-22"])
 
-    def test_a_newer_system_gets_its_own_packages_and_rocksdb(self):
+    def test_a_newer_system_gets_its_own_packages_but_not_rocksdb(self):
         self.system(DEBIAN_13, {})
-        self.assertCountEqual(self.setup("build", "lint", "clang").stdout.split(), DEBIAN_13)
+        self.assertCountEqual(self.setup("build", "lint", "clang").stdout.split(), DEBIAN_13.keys() - {"librocksdb-dev"})
 
     def test_a_complete_system_does_not_run_apt_get(self):
         for packages in DEBIAN_12, DEBIAN_13:
@@ -108,7 +108,7 @@ class Engine(Case):
         with tarfile.open(fileobj=packed, mode="w:gz") as archive:
             archive.addfile(tarfile.TarInfo("rocksdb-9.10.0/include/db.h"))
         self.archive = packed.getvalue()
-        for name in "scripts/engine", "scripts/lib.sh", "cmake/engine_build.cmake":
+        for name in "scripts/engine", "scripts/lib.sh", "cmake/engine_build.cmake", "cmake/gcc_options.cmake":
             (self.folder / name).parent.mkdir(exist_ok=True)
             shutil.copy(ROOT / name, self.folder / name)
         self.script = self.folder / "scripts/engine"
@@ -143,20 +143,36 @@ class Engine(Case):
         self.addCleanup(server.shutdown)
         return f"http://127.0.0.1:{server.server_port}"
 
-    def system_has(self, major, minor):
+    def system_has(self, major, minor, asserts=False, crc="crc32c_3way"):
         (self.folder / "rocksdb").mkdir(exist_ok=True)
         (self.folder / "rocksdb/version.h").write_text(f"#define ROCKSDB_MAJOR {major}\n#define ROCKSDB_MINOR {minor}\n")
-        (self.folder / "librocksdb.so").touch()
+        source = f"#include <assert.h>\nvoid {crc}(int n) {{ {'assert(n);' if asserts else ''} }}\n"
+        # g++ searches all folders of the architecture before any other, so a library elsewhere would lose to the real one.
+        library = self.folder / self.call("g++", "-print-multiarch").stdout.strip() / "librocksdb.so"
+        library.parent.mkdir(exist_ok=True)
+        subprocess.run(["g++", "-shared", "-fPIC", "-x", "c++", "-", "-o", library], input=source, text=True, check=True)
         self.environment.update(CPATH=str(self.folder), LIBRARY_PATH=str(self.folder))
 
     def expect_own_headers(self, *options):
         self.assertTrue(Path(self.call(self.script, "--headers", *options).stdout.strip(), "include/db.h").exists())
 
-    def test_a_recent_library_of_the_system_is_used(self):
-        for version in (9, 10), (10, 0):
-            self.system_has(*version)
+    def test_a_suitable_library_of_the_system_is_used(self):
+        for crc in "crc32c_3way", "crc32c_arm64":
+            self.system_has(9, 10, crc=crc)
             self.assertEqual(self.call(self.script).stdout, "system\n")
         self.assertEqual(self.requests, [])
+
+    def test_a_later_version_is_not_used(self):
+        self.files[self.MIRROR] = self.archive
+        for version in (9, 11), (10, 10):
+            self.system_has(*version)
+            self.expect_own_headers()
+
+    def test_a_slower_build_is_not_used(self):
+        self.files[self.MIRROR] = self.archive
+        for build in {"asserts": True}, {"crc": "crc32c_by_table"}:
+            self.system_has(9, 10, **build)
+            self.expect_own_headers()
 
     def test_packages_get_their_own_build_even_then(self):
         self.system_has(9, 10)
