@@ -28,58 +28,59 @@ include(cmake/flags.cmake)
 include(cmake/kv.cmake)
 include(cmake/version.cmake)
 
-# Proto first: others link what it generates. The order of the rest does not matter.
+# Proto first: others link what it generates. Ninja starts units in this order, so the folders with the longest ones follow, and the
+# short ones fill the cores at the end.
 set(KV_FOLDERS
     proto
-    node/base
-    node/causality
-    node/resolution
-    node/storage
-    node/feed
-    node/ring
-    node/membership
-    node/messages
-    node/replica
-    node/keyspace
-    node/coordinator
-    node/strict
-    node/redis
-    node/replication
-    node/core
-    node/runtime/config
-    node/runtime/log
-    node/runtime/memory
-    node/runtime/tls
-    node/runtime/lua51
-    node/runtime/rocksdb
-    node/runtime/shard
-    node/service/merge
+    jepsen-style-tests/simulation
+    client
+    client/cli
     node/service
     node/service/auth
     node/service/overview
+    node/api/resp
+    node/api/grpc
     node/api/peer
     node/api/http
     node/api/http/rest
-    node/api/resp
-    node/api/grpc
+    node/redis
+    node/core
+    node/coordinator
+    node/keyspace
     node
-    client
-    client/cli
-    client/examples/cpp
-    bench
-    jepsen-style-tests/history
-    jepsen-style-tests/checkers
-    jepsen-style-tests/workloads
-    jepsen-style-tests/faults
-    jepsen-style-tests/network
-    jepsen-style-tests/simulation
+    node/runtime/shard
+    node/runtime/tls
+    node/replica
+    node/replication
     jepsen-style-tests/process
     jepsen-style-tests/process/bad_disk
     jepsen-style-tests/process/tls
     jepsen-style-tests/process/users
     jepsen-style-tests/process/http_api
     jepsen-style-tests/process/manuals
-    jepsen-style-tests/process/jepsen)
+    jepsen-style-tests/process/jepsen
+    jepsen-style-tests/checkers
+    jepsen-style-tests/history
+    jepsen-style-tests/workloads
+    jepsen-style-tests/faults
+    node/strict
+    node/messages
+    node/ring
+    node/runtime/lua51
+    node/service/merge
+    node/runtime/rocksdb
+    node/storage
+    node/feed
+    node/runtime/log
+    node/runtime/config
+    client/examples/cpp
+    bench
+    jepsen-style-tests/network
+    node/resolution
+    node/runtime/memory
+    node/causality
+    node/membership
+    node/base)
 
 if(NOT BUILD_TESTING)
   list(FILTER KV_FOLDERS EXCLUDE REGEX "^(bench|client/examples|jepsen-style-tests)")

@@ -5,7 +5,7 @@ set(KV_SANITIZE "" CACHE STRING "Value of -fsanitize=, empty for none")
 option(KV_FUZZ "Build fuzz targets with libFuzzer (clang)" OFF)
 set(KV_FUZZ_RUNS 20000 CACHE STRING "Inputs that ctest gives to each fuzz target under KV_FUZZ")
 option(KV_OPTIMISE_CORE "Compile the core with -O1 in a debug build: its tests play long histories" OFF)
-option(KV_UNITE "Compile each library and each test as one file: headers are most of what is compiled" ON)
+option(KV_UNITE "Merge the files of libraries and tests into few units (units.cmake): headers are most of what is compiled" ON)
 option(KV_PCH "Precompile the headers of the standard library, Abseil, Protobuf, gRPC and GoogleTest" ON)
 option(KV_WERROR "Treat warnings as errors. Off by default, because each new compiler has new warnings" OFF)
 
@@ -23,6 +23,9 @@ add_link_options(-Wl,--as-needed)
 find_program(KV_MOLD mold)
 if(KV_MOLD)
   add_link_options(-fuse-ld=mold)
+  # Of a template that several objects instantiate, the linker keeps the first copy. A program's own objects are usually the least
+  # optimised, so the libraries go first. Unlike GNU ld, mold resolves symbols in any order.
+  string(REGEX REPLACE "<OBJECTS>(.*)<LINK_LIBRARIES>" "<LINK_LIBRARIES>\\1<OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
 endif()
 
 # --- Flags --------------------------------------------------------------------------------------------------------
@@ -35,8 +38,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # Under sanitizers most of the time is spent compiling: -O0 halves that.
   set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ starts to collect its garbage at 128 MiB, which the headers alone exceed. This saves the first collections of each file.
-  add_compile_options(--param=ggc-min-heapsize=786432)
+  include("${CMAKE_CURRENT_LIST_DIR}/gcc_options.cmake")
 endif()
 
 # Bounds of vectors, strings and optionals are checked in every build: the price is small, the alternative is not.

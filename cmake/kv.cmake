@@ -5,7 +5,10 @@
 #   kv_fuzz(record_fuzz SRCS record_fuzz.cc DEPS kv_storage)        corpus in <folder>/corpus/record_fuzz/
 #   kv_binary(kvnode SRCS main.cc DEPS kv_core)                     <build>/bin/kvnode
 #
-# DEPS of a library are what its headers include; PRIVATE_DEPS what only its .cc files do.
+# DEPS of a library are what its headers include; PRIVATE_DEPS what only its .cc files do. GENERATED_BY names a target that writes
+# files for the library to include into the folder's build directory.
+
+include("${CMAKE_CURRENT_LIST_DIR}/units.cmake")
 
 # What every target of ours has. Includes are from the root ("node/base/hlc.h"), the client's headers as "kv/client.h".
 function(kv_target_defaults name)
@@ -27,10 +30,11 @@ set(KV_UNOPTIMISED "kv_e2e_.*|kv_client_testing|example_.*|jepsen")
 # The exception: tests whose own code runs millions of times.
 set(KV_OPTIMISED_TESTS "laws_test")
 
-# Code that no read or write of a node passes through: command lines, configuration and reports. A release build compiles it with
-# -O1. Less would slow down the rest, too: of a template that several libraries instantiate, the linker keeps any one copy.
-set(KV_COLD "kvnode|kv_(cli|cli_backup|cli_commands|cli_kubernetes|cluster_health|config|log|overview|proto_overview|reports|server)")
-set(KV_COLD_OPTIONS $<$<CONFIG:Release>:-O1>)
+# Code that takes no noticeable share of a request's time: command lines, start-up, configuration and reports. A release build compiles
+# it with -Og, which is as quick as -O0 and can share the precompiled headers. Widely used libraries do not belong here, because other
+# code could get their copies of templates.
+set(KV_COLD "kv|kvnode|simulate|kv_(cli|cli_commands|cli_kubernetes|config|jepsen|proto_overview|reports|server|unit_(cli|server))")
+set(KV_COLD_OPTIONS $<$<CONFIG:Release>:-Og>)
 function(kv_optimise_less_if_cold name)
   if(name MATCHES "^(${KV_COLD})$")
     target_compile_options(${name} PRIVATE ${KV_COLD_OPTIONS})
@@ -43,6 +47,7 @@ endfunction()
 # themselves name kv_proto_services, GoogleTest's into tests.
 function(kv_precompiled name deps)
   add_library(${name} OBJECT "${PROJECT_SOURCE_DIR}/cmake/precompiled.cc")
+  add_dependencies(kv_precompiled ${name})
   target_link_libraries(${name} PRIVATE ${deps})
   kv_target_defaults(${name})
   target_precompile_headers(${name} PRIVATE ${ARGN})
@@ -58,22 +63,23 @@ function(kv_precompiled name deps)
 endfunction()
 
 if(KV_PCH)
+  add_custom_target(kv_precompiled)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     # CMake would also name the header, by a path that ccache does not make relative. Clang finds it in the precompiled one.
     set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
   endif()
   if(BUILD_TESTING)
-    set(of_tests <gmock/gmock.h> <gtest/gtest.h> <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream>
-                 <functional> <future> <map> <mutex> <optional> <random> <set> <span> <thread> <unordered_map> <variant>
+    set(of_tests <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional> <future> <iostream>
+                 <map> <mutex> <optional> <random> <set> <span> <thread> <unordered_map> <variant>
                  <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/strings/str_split.h>)
-    kv_precompiled(kv_precompiled_gtest "GTest::gmock" ${of_tests})
-    kv_precompiled(kv_precompiled_e2e "GTest::gmock" ${of_tests} <nlohmann/json.hpp>)
+    kv_precompiled(kv_precompiled_gtest "GTest::gmock" <gmock/gmock.h> <gtest/gtest.h> ${of_tests})
+    kv_precompiled(kv_precompiled_unoptimised "absl::statusor" ${of_tests})
     kv_unoptimised(kv_precompiled_gtest)
-    kv_unoptimised(kv_precompiled_e2e)
+    kv_unoptimised(kv_precompiled_unoptimised)
   endif()
   # Parsing these takes about half of the time of a small library. The project's own headers are not among them, because a change
-  # to one would then rebuild everything. The other builds vary their flags from one library to the next, so they cannot share them.
-  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+  # to one would then rebuild everything. With sanitizers, flags vary from one library to the next, so they cannot share them.
+  if(NOT KV_SANITIZE)
     set(of_libraries <algorithm> <array> <atomic> <charconv> <chrono> <cmath> <condition_variable> <deque> <functional> <list> <map>
                      <memory> <mutex> <numeric> <optional> <ranges> <set> <span> <sstream> <string> <thread> <unordered_map>
                      <unordered_set> <variant> <vector> <absl/container/inlined_vector.h> <absl/status/statusor.h>
@@ -96,9 +102,9 @@ endfunction()
 
 # Gives a library the largest precompiled header that its dependencies allow.
 function(kv_use_precompiled_of_dependencies name)
-  if("kv_proto_services" IN_LIST ARGN)
+  if("${ARGN}" MATCHES "kv_proto_services")
     kv_use_precompiled(${name} kv_precompiled_grpc)
-  elseif("${ARGN}" MATCHES "kv_proto_|kv_service|kv_admission")
+  elseif("${ARGN}" MATCHES "kv_proto_|kv_service|kv_admission|kv_server")
     kv_use_precompiled(${name} kv_precompiled_protobuf)
   else()
     kv_use_precompiled(${name} kv_precompiled_standard)
@@ -108,11 +114,11 @@ endfunction()
 # --- Targets ------------------------------------------------------------------------------------------------------
 
 function(kv_parse_arguments)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "E2E;EXTENDED;NOT_TSAN" "TIMEOUT" "SRCS;DEPS;PRIVATE_DEPS;LABELS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "E2E;EXTENDED" "TIMEOUT;GENERATED_BY" "SRCS;DEPS;PRIVATE_DEPS;LABELS")
   if(arg_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "${ARGV0}: unknown arguments ${arg_UNPARSED_ARGUMENTS}")
   endif()
-  foreach(key E2E EXTENDED NOT_TSAN TIMEOUT SRCS DEPS PRIVATE_DEPS LABELS)
+  foreach(key E2E EXTENDED TIMEOUT GENERATED_BY SRCS DEPS PRIVATE_DEPS LABELS)
     set(arg_${key} "${arg_${key}}" PARENT_SCOPE)
   endforeach()
 endfunction()
@@ -153,9 +159,32 @@ function(kv_library name)
     target_link_libraries(${name} INTERFACE ${arg_DEPS})
     return()
   endif()
-  add_library(${name} STATIC ${arg_SRCS})
-  kv_target_defaults(${name})
-  target_link_libraries(${name} PUBLIC ${arg_DEPS} PRIVATE ${arg_PRIVATE_DEPS})
+  kv_unit_of_library(unit ${name})
+  if(NOT TARGET ${unit})
+    # Objects come last on the linker's command line (flags.cmake), so no other code gets these units' slow copies of templates.
+    if(unit MATCHES "^kv_unit_(cli|server)$")
+      add_library(${unit} OBJECT)
+    else()
+      add_library(${unit} STATIC)
+    endif()
+    kv_target_defaults(${unit})
+  endif()
+  target_sources(${unit} PRIVATE ${arg_SRCS})
+  if(NOT unit STREQUAL name)
+    add_library(${name} ALIAS ${unit})
+    foreach(dep IN LISTS arg_DEPS arg_PRIVATE_DEPS)
+      if("${KV_UNIT_OF_${dep}}" STREQUAL unit)
+        list(REMOVE_ITEM arg_DEPS ${dep})
+        list(REMOVE_ITEM arg_PRIVATE_DEPS ${dep})
+      endif()
+    endforeach()
+  endif()
+  target_link_libraries(${unit} PUBLIC ${arg_DEPS} PRIVATE ${arg_PRIVATE_DEPS})
+  if(arg_GENERATED_BY)
+    add_dependencies(${unit} ${arg_GENERATED_BY})
+    add_dependencies(kv_generated ${arg_GENERATED_BY})
+    target_include_directories(${unit} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
+  endif()
   if(CMAKE_CURRENT_SOURCE_DIR MATCHES "/node/(${KV_SIMULATED})$")
     kv_simulated_twin(${name})
     if(KV_OPTIMISE_CORE)
@@ -165,7 +194,8 @@ function(kv_library name)
   if(name MATCHES "^(${KV_UNOPTIMISED})$")
     kv_unoptimised(${name})
   else()
-    kv_use_precompiled_of_dependencies(${name} ${arg_DEPS} ${arg_PRIVATE_DEPS})
+    get_target_property(deps ${unit} LINK_LIBRARIES)
+    kv_use_precompiled_of_dependencies(${unit} ${deps})
   endif()
 endfunction()
 
@@ -175,6 +205,9 @@ function(kv_binary name)
   kv_target_defaults(${name})
   if(name MATCHES "^(${KV_UNOPTIMISED})$")
     kv_unoptimised(${name})
+    kv_use_precompiled(${name} kv_precompiled_unoptimised)
+  else()
+    kv_use_precompiled_of_dependencies(${name} ${arg_DEPS} ${arg_PRIVATE_DEPS})
   endif()
   target_link_libraries(${name} PRIVATE ${arg_DEPS} ${arg_PRIVATE_DEPS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
@@ -188,6 +221,23 @@ function(kv_standalone name)
   set_target_properties(${name}_standalone PROPERTIES OUTPUT_NAME ${name}
                         RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/standalone")
 endfunction()
+
+# Boost.Asio and Beast. Debian has only their headers.
+if(PROJECT_IS_TOP_LEVEL)
+  add_library(kv_asio STATIC "${PROJECT_SOURCE_DIR}/cmake/asio.cc")
+  target_link_libraries(kv_asio PUBLIC Boost::headers Threads::Threads)
+  target_compile_definitions(kv_asio PUBLIC BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_SEPARATE_COMPILATION)
+endif()
+
+if(BUILD_TESTING AND PROJECT_IS_TOP_LEVEL)
+  add_library(kv_test_main OBJECT "${PROJECT_SOURCE_DIR}/cmake/test_main.cc")
+  target_link_libraries(kv_test_main PRIVATE GTest::gmock absl::strings)
+  kv_target_defaults(kv_test_main)
+  kv_unoptimised(kv_test_main)
+  kv_use_precompiled(kv_test_main kv_precompiled_gtest)
+  add_library(kv_fuzz_main OBJECT "${PROJECT_SOURCE_DIR}/cmake/fuzz_corpus_main.cc")
+  kv_target_defaults(kv_fuzz_main)
+endif()
 
 # Each label of ctest has a target kv_tests_LABEL, which builds its tests. A unit test also has one of core, harness and io.
 #   core       no I/O and no clock: the core, the checkers, the workloads
@@ -224,33 +274,56 @@ function(kv_register_test name)
       "TSAN_OPTIONS=ignore_noninstrumented_modules=1:second_deadlock_stack=1:suppressions=${PROJECT_SOURCE_DIR}/cmake/tsan_suppressions.txt")
 endfunction()
 
-# One ctest entry per binary. E2E: starts the real binaries, found in $KV_BIN_DIR. TIMEOUT: seconds on an idle machine, default
-# 60. NOT_TSAN: the thread sanitizer cannot judge it: what orders the callbacks of gRPC's servers is inside the packaged library,
-# in whose headers it then finds races. EXTENDED: an end-to-end test without the label e2e, which has its own stage in
-# `scripts/test --all`.
+# Makes the test NAME a script and a target of its own, which run the cases of its files in PROGRAM (test_main.cc).
+function(kv_test_in_program name program)
+  set(files)
+  foreach(source IN LISTS arg_SRCS)
+    cmake_path(ABSOLUTE_PATH source NORMALIZE)
+    cmake_path(RELATIVE_PATH source BASE_DIRECTORY "${PROJECT_SOURCE_DIR}")
+    list(APPEND files "${source}")
+  endforeach()
+  set_property(TARGET ${program} APPEND PROPERTY KV_TEST_FILES ${files})
+  list(JOIN files "|" own)
+  set(others "$<JOIN:$<FILTER:$<TARGET_PROPERTY:${program},KV_TEST_FILES>,EXCLUDE,^(${own})$>,:>")
+  file(GENERATE OUTPUT "${PROJECT_BINARY_DIR}/tests/${name}"
+       CONTENT "#!/bin/sh\nKV_SKIP_TEST_FILES=${others} exec '$<TARGET_FILE:${program}>' \"$@\"\n"
+       FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
+  add_custom_target(${name})
+  add_dependencies(${name} ${program})
+endfunction()
+
+# One ctest entry, which runs <build>/tests/NAME. E2E: starts the real binaries, found in $KV_BIN_DIR. TIMEOUT: seconds on an idle
+# machine, default 60. EXTENDED: an end-to-end test without the label e2e, which has its own stage in `scripts/test --all`.
 function(kv_test name)
   if(NOT BUILD_TESTING)
     return()
   endif()
   kv_parse_arguments(${ARGV})
   kv_unite()
-  add_executable(${name} ${arg_SRCS})
-  kv_target_defaults(${name})
+  kv_unit_of_test(program ${name})
+  if(NOT TARGET ${program})
+    add_executable(${program})
+    kv_target_defaults(${program})
+    target_link_libraries(${program} PRIVATE kv_test_main GTest::gmock)
+    if(name MATCHES "^(${KV_OPTIMISED_TESTS})$")
+      kv_use_precompiled(${program} kv_precompiled_standard)
+    else()
+      kv_unoptimised(${program})
+      kv_use_precompiled(${program} kv_precompiled_gtest)
+    endif()
+    set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/tests")
+  endif()
+  target_sources(${program} PRIVATE ${arg_SRCS})
   file(RELATIVE_PATH folder "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}")
   # The core's tests share the simulator's build of it, so that `scripts/test --quick` optimises the core once, not twice.
   if(CMAKE_BUILD_TYPE STREQUAL "Release" AND folder MATCHES "^node/(${KV_SIMULATED})$")
     list(TRANSFORM arg_DEPS REPLACE "^kv_.+" "$<IF:$<TARGET_EXISTS:\\0_sim>,\\0_sim,\\0>")
   endif()
-  target_link_libraries(${name} PRIVATE ${arg_DEPS} ${arg_PRIVATE_DEPS} GTest::gmock GTest::gtest_main)
-  if(arg_E2E)
-    kv_unoptimised(${name})
-    kv_use_precompiled(${name} kv_precompiled_e2e)
-  elseif(NOT name MATCHES "^(${KV_OPTIMISED_TESTS})$")
-    kv_unoptimised(${name})
-    kv_use_precompiled(${name} kv_precompiled_gtest)
+  target_link_libraries(${program} PRIVATE ${arg_DEPS} ${arg_PRIVATE_DEPS})
+  if(NOT program STREQUAL name)
+    kv_test_in_program(${name} ${program})
   endif()
-  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/tests")
-  add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
+  add_test(NAME ${name} COMMAND "${PROJECT_BINARY_DIR}/tests/${name}" --gtest_brief=1)
 
   set(labels ${arg_LABELS})
   if(arg_E2E)
@@ -268,7 +341,7 @@ function(kv_test name)
     list(APPEND labels unit io)
   endif()
   # Threads live around the core and in the client, and read the storage port; the rest is single-threaded by construction.
-  if(NOT arg_NOT_TSAN AND folder MATCHES "^(node/(api|service|runtime|storage)|client)(/|$)")
+  if(folder MATCHES "^(node/(api|service|runtime|storage)|client)(/|$)")
     list(APPEND labels threaded)
   endif()
   kv_register_test(${name})
@@ -284,6 +357,7 @@ function(kv_instrument_for_fuzzing name)
   if(NOT name MATCHES "^kv_|_fuzz$" OR NOT TARGET ${name})
     return()
   endif()
+  kv_unit_of_library(name ${name})
   get_target_property(type ${name} TYPE)
   get_target_property(imported ${name} IMPORTED)
   get_target_property(precompiled ${name} PRECOMPILE_HEADERS_REUSE_FROM)
@@ -312,7 +386,9 @@ function(kv_fuzz name)
     add_test(NAME ${name} COMMAND "${PROJECT_SOURCE_DIR}/cmake/run_fuzz" $<TARGET_FILE:${name}> "${corpus}" ${KV_FUZZ_RUNS})
     set(arg_TIMEOUT 120)
   else()
-    add_executable(${name} ${arg_SRCS} "${PROJECT_SOURCE_DIR}/cmake/fuzz_corpus_main.cc")
+    add_executable(${name} ${arg_SRCS})
+    target_link_libraries(${name} PRIVATE kv_fuzz_main)
+    kv_use_precompiled_of_dependencies(${name} ${arg_DEPS})
     add_test(NAME ${name} COMMAND ${name} "${corpus}")
   endif()
   kv_target_defaults(${name})
@@ -321,7 +397,8 @@ function(kv_fuzz name)
   kv_register_test(${name})
   set_property(TEST ${name} APPEND PROPERTY LABELS fuzz)
   if(KV_FUZZ)
-    kv_instrument_for_fuzzing(${name})
+    # Deferred, because later folders define some of the libraries.
+    cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${PROJECT_SOURCE_DIR}]] CALL kv_instrument_for_fuzzing ${name})")
   else()
     set_property(TEST ${name} APPEND PROPERTY LABELS unit)
     add_dependencies(kv_tests_unit ${name})

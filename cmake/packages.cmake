@@ -80,12 +80,8 @@ endif()
 find_path(KV_XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
 add_library(kv_xxhash INTERFACE)
 target_include_directories(kv_xxhash SYSTEM INTERFACE "${KV_XXHASH_INCLUDE_DIR}")
-target_compile_definitions(kv_xxhash INTERFACE XXH_INLINE_ALL)
-
-# Boost.Asio and Beast without their compiled parts.
-add_library(kv_asio INTERFACE)
-target_link_libraries(kv_asio INTERFACE Boost::headers Threads::Threads)
-target_compile_definitions(kv_asio INTERFACE BOOST_ASIO_NO_DEPRECATED)
+# With -Og, newer versions of g++ fail on the functions that xxHash wants to have inlined.
+target_compile_definitions(kv_xxhash INTERFACE XXH_INLINE_ALL $<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS>)
 
 # Lua as built for C++: its errors are exceptions, so that destructors run.
 find_library(KV_LUA_ARCHIVE liblua5.4-c++.a REQUIRED)

@@ -43,8 +43,8 @@ function(kv_proto_library name)
   endif()
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf)
   kv_optimise_less_if_cold(${name})
-  # Only a release build: with sanitizers, the flags above differ from those of the precompiled headers.
-  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND name MATCHES "_services$")
+  # With sanitizers, the flags above differ from those of the precompiled headers.
+  if(NOT KV_SANITIZE AND name MATCHES "_services$")
     kv_use_precompiled(${name} kv_precompiled_grpc)
   else()
     kv_use_precompiled(${name} kv_precompiled_protobuf)
@@ -64,7 +64,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-set_source_files_properties(${admin_messages} ${backup_messages} PROPERTIES COMPILE_OPTIONS "${KV_COLD_OPTIONS}")
+set_source_files_properties(${admin_messages} PROPERTIES COMPILE_OPTIONS "${KV_COLD_OPTIONS}")
 
 kv_library(kv_cluster_health SRCS shared/cluster_health.cc)
 kv_test(cluster_health_test SRCS shared/cluster_health_test.cc DEPS kv_cluster_health)

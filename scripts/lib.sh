@@ -54,10 +54,14 @@ build_dir() {
   fi
 }
 
+# Compilers touch gigabytes of memory, and run faster if malloc asks for huge pages. The variable's own settings come later, and win.
+readonly KV_COMPILER_TUNABLES=glibc.malloc.hugetlb=1${GLIBC_TUNABLES:+:$GLIBC_TUNABLES}
+
 # run_ninja WHAT ARGUMENT...: runs ninja, and says how far it is: on a terminal in one line, elsewhere after each tenth. What
 # compilers print is always shown.
 run_ninja() {
   local what=$1 line tenth last=0 began=$SECONDS
+  local -x GLIBC_TUNABLES=$KV_COMPILER_TUNABLES
   shift
   if [[ -t 1 ]]; then
     NINJA_STATUS="$what: %f of %t, %e s, " ninja "$@"

@@ -36,7 +36,7 @@ Directions some(const Drawing& draw) {
   return links;
 }
 
-std::int64_t one_of(const Drawing& draw, const std::vector<std::int64_t>& choices) {
+std::int64_t draw_one_of(const Drawing& draw, const std::vector<std::int64_t>& choices) {
   return choices[draw.rng.below(choices.size())];
 }
 
@@ -61,29 +61,29 @@ void cut_service(const Drawing& draw, Service service, bool answers_only) {
 
 void lose(const Drawing& draw) {
   const Directions links = some(draw);
-  draw.hurt(links, {.loss_percent = one_of(draw, {1, 5, 20, 50})});
+  draw.hurt(links, {.loss_percent = draw_one_of(draw, {1, 5, 20, 50})});
 }
 
 void delay(const Drawing& draw) {
   const Directions links = some(draw);
-  const std::int64_t size_ms = one_of(draw, {5, 50, 400});
+  const std::int64_t size_ms = draw_one_of(draw, {5, 50, 400});
   draw.hurt(links, {.delay_ms = size_ms, .jitter_ms = size_ms});
 }
 
 void reorder(const Drawing& draw) {
   const Directions links = some(draw);
-  draw.hurt(links, {.reorder_percent = one_of(draw, {5, 20, 50}),
-                    .held_back_ms = one_of(draw, {2, 10, 50})});
+  draw.hurt(links, {.reorder_percent = draw_one_of(draw, {5, 20, 50}),
+                    .held_back_ms = draw_one_of(draw, {2, 10, 50})});
 }
 
 void duplicate(const Drawing& draw) {
   const Directions links = some(draw);
-  draw.hurt(links, {.duplicate_percent = one_of(draw, {10, 50, 100})});
+  draw.hurt(links, {.duplicate_percent = draw_one_of(draw, {10, 50, 100})});
 }
 
 void narrow(const Drawing& draw) {
   const Directions links = some(draw);
-  draw.hurt(links, {.bytes_per_second = one_of(draw, {16, 64, 256}) * 1024});
+  draw.hurt(links, {.bytes_per_second = draw_one_of(draw, {16, 64, 256}) * 1024});
 }
 
 void cut_peer_port(const Drawing& draw) { cut_service(draw, Service::kPeers, false); }

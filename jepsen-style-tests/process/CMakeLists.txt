@@ -4,7 +4,7 @@ kv_library(kv_e2e_harness
   SRCS harness/cluster.cc harness/direct_cluster.cc harness/kv.cc harness/plans.cc harness/script_cluster.cc
   DEPS kv_e2e_process nlohmann_json::nlohmann_json GTest::gtest
   PRIVATE_DEPS kv_client)
-kv_use_precompiled(kv_e2e_harness kv_precompiled_e2e)
+kv_use_precompiled(kv_e2e_harness kv_precompiled_gtest)
 kv_library(kv_e2e_browser SRCS harness/browser.cc DEPS kv_e2e_process nlohmann_json::nlohmann_json PRIVATE_DEPS kv_asio absl::strings)
 kv_library(kv_e2e_grpc_call SRCS harness/grpc_call.cc PRIVATE_DEPS gRPC::grpc++)
 
@@ -80,10 +80,15 @@ unset(arg_TIMEOUT)
 
 # The node with a bug of one's choice: kvnode's own objects around the core, linked with the core that simulations run.
 # They are not compiled again, because headers are the same in both builds of the core (scripts/check_layers).
-set(around_the_core kvnode kv_server kv_access kv_admission kv_grpc kv_http_api kv_metrics kv_overview kv_reports kv_redis_server kv_request_meter kv_service kv_peers kv_merge kv_scripts kv_sha1 kv_shards kv_rocksdb_engine kv_config)
-list(TRANSFORM around_the_core REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>")
+set(around_the_core)
+foreach(library kvnode kv_server kv_access kv_admission kv_grpc kv_http_api kv_metrics kv_overview kv_reports kv_redis_server
+                kv_request_meter kv_service kv_peers kv_merge kv_scripts kv_sha1 kv_shards kv_tls kv_rocksdb_engine kv_config)
+  kv_unit_of_library(unit ${library})
+  list(APPEND around_the_core "$<TARGET_OBJECTS:${unit}>")
+endforeach()
+list(REMOVE_DUPLICATES around_the_core)
 kv_binary(kvnode_planted SRCS planted/planted_bug.cc ${around_the_core}
-          DEPS kv_core_sim kv_feed_sim kv_cluster_health kv_rdb kv_version kv_log kv_memory kv_tls OpenSSL::Crypto kv_proto_services kv_proto_node_services kv_lua kv_lua51 nlohmann_json::nlohmann_json CLI11::CLI11
+          DEPS kv_core_sim kv_feed_sim kv_cluster_health kv_rdb kv_version kv_asio kv_log kv_memory OpenSSL::SSL OpenSSL::Crypto kv_proto_services kv_proto_node_services kv_lua kv_lua51 nlohmann_json::nlohmann_json CLI11::CLI11
                kv_rocksdb gRPC::grpc++_reflection)
 kv_test(e2e_planted_test E2E TIMEOUT 300 SRCS planted/planted_test.cc DEPS kv_e2e_harness)
 

@@ -17,5 +17,3 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
 else()
   target_compile_definitions(laws_test PRIVATE KV_LAW_CASES=10000 KV_LAW_OPERATIONS=3)
 endif()
-# Each file has its own kA, kB and kKey.
-set_target_properties(coordinator_test PROPERTIES UNITY_BUILD OFF)

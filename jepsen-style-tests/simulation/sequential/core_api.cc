@@ -19,7 +19,7 @@ storage::Bucket stored_bucket(const Operation& operation) {
   return {find_policy(operation.bucket.policy).value(), operation.bucket.name};
 }
 
-Level level_of(const Operation& operation) {
+Level core_level(const Operation& operation) {
   if (operation.level == "one") return Level::kOne;
   return operation.level == "all" ? Level::kAll : Level::kQuorum;
 }
@@ -71,7 +71,7 @@ Answer CoreApi::get(const Operation& operation) {
   const Place place = place_of(operation);
   const std::optional<Clock> needs = needs_for(operation, place.partition);
   const ClientReadReply& reply =
-      await_read(cluster_.read(operation.node, place, level_of(operation), timeout_ms_, needs));
+      await_read(cluster_.read(operation.node, place, core_level(operation), timeout_ms_, needs));
   if (reply.code != absl::StatusCode::kOk) return status_of(reply);
   if (operation.in_session) note_read(place.partition, reply);
   const ReadItem& item = reply.items.at(0);
@@ -85,7 +85,7 @@ Answer CoreApi::write(const Operation& operation, std::optional<std::string> sen
   const Place place = place_of(operation);
   const bool is_strict = operation.policy() == "strict";
   WriteOptions options;
-  options.level = level_of(operation);
+  options.level = core_level(operation);
   options.timeout_ms = timeout_ms_;
   options.request_id = operation.request_id;
   options.is_first_attempt = operation.is_first_attempt;
@@ -148,8 +148,8 @@ Answer CoreApi::read_rows(const Operation& operation) {
   std::map<Partition, std::uint64_t> ids;
   const auto ask = [&](Partition partition, const auto& range) {
     const Instant deadline = after_ms(cluster_.now(), timeout_ms_);
-    ClientScan scan{0,      partition, range.from,          range.end,
-                    kItems, kBytes,    level_of(operation), deadline};
+    ClientScan scan{
+        0, partition, range.from, range.end, kItems, kBytes, core_level(operation), deadline};
     scan.session = needs_for(operation, partition);
     ids[partition] = cluster_.scan(operation.node, std::move(scan));
   };

@@ -16,10 +16,8 @@ add_custom_command(
   COMMENT "Embedding the page that shows the cluster"
   VERBATIM)
 add_custom_target(kv_metrics_help DEPENDS "${comments}.inc" "${page}")
-add_dependencies(kv_generated kv_metrics_help)
 
 kv_library(kv_metrics SRCS help_texts.cc host_names.cc http_server.cc metrics_page.cc monitoring.cc wire.cc
-           DEPS kv_request_meter kv_overview kv_proto_api absl::status PRIVATE_DEPS kv_peers kv_memory kv_log kv_asio absl::strings absl::time)
-add_dependencies(kv_metrics kv_metrics_help)
-target_include_directories(kv_metrics PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
+           DEPS kv_request_meter kv_overview kv_proto_api absl::status PRIVATE_DEPS kv_peers kv_memory kv_log kv_asio absl::strings absl::time
+           GENERATED_BY kv_metrics_help)
 kv_test(metrics_test SRCS http_server_test.cc metrics_page_test.cc monitoring_test.cc DEPS kv_metrics kv_asio)

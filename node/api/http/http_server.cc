@@ -36,7 +36,7 @@ constexpr std::int64_t kAskBudgetAgainMs = 20;
 constexpr std::chrono::seconds kLinger{5};
 constexpr std::chrono::seconds kStopGrace{10};
 // Before the next attempt to take a connection, where the process has no descriptor left for it.
-constexpr std::chrono::milliseconds kAcceptAgain{100};
+constexpr std::chrono::milliseconds kHttpAcceptPause{100};
 
 unsigned http_status_of(const absl::Status& refusal) {
   if (absl::IsUnauthenticated(refusal)) return 401;
@@ -415,7 +415,7 @@ void HttpServer::Impl::accept() {
   acceptor.async_accept([this](const error_code& error, tcp::socket socket) {
     if (!acceptor.is_open()) return;
     if (error) {
-      timer.expires_after(kAcceptAgain);
+      timer.expires_after(kHttpAcceptPause);
       timer.async_wait([this](const error_code& stopped) {
         if (!stopped) accept();
       });

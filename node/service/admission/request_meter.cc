@@ -19,7 +19,7 @@ std::size_t place(std::int32_t code) {
   return static_cast<std::size_t>(code >= 0 && code < RequestMeter::kCodes ? code : kUnknownCode);
 }
 
-void add(std::atomic<std::uint64_t>& to, std::uint64_t value) {
+void add_to(std::atomic<std::uint64_t>& to, std::uint64_t value) {
   to.fetch_add(value, std::memory_order_relaxed);
 }
 
@@ -33,9 +33,9 @@ std::size_t RequestMeter::class_of(std::int64_t took_us) {
 void RequestMeter::count(RequestKind kind, Level level, std::int32_t code, std::int64_t took_us) {
   Stripe& stripe = stripes_[stripe_of_this_thread() % stripes_.size()];
   Times& times = stripe.times[place(kind)][place(level)];
-  add(times.requests[class_of(took_us)], 1);
-  add(times.sum_us, static_cast<std::uint64_t>(took_us));
-  add(stripe.ended[place(kind)][place(code)], 1);
+  add_to(times.requests[class_of(took_us)], 1);
+  add_to(times.sum_us, static_cast<std::uint64_t>(took_us));
+  add_to(stripe.ended[place(kind)][place(code)], 1);
 }
 
 RequestMeter::Latencies RequestMeter::latencies(RequestKind kind, Level level) const {

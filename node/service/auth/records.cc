@@ -16,7 +16,7 @@ constexpr char kLogin[] = "login";
 constexpr char kOptional[] = "optional";
 
 // The latest last.
-std::vector<std::string> values_of(const ReadItem& item) {
+std::vector<std::string> record_values(const ReadItem& item) {
   std::vector<Version> versions = item.versions;
   std::sort(versions.begin(), versions.end(), is_earlier);
   std::vector<std::string> values;
@@ -61,7 +61,7 @@ Records::Records(const std::vector<ReadItem>& items) {
   std::map<std::string, std::string> hashes;
   for (const ReadItem& item : items) {
     tokens_.emplace(item.key, item.token);
-    const std::vector<std::string> values = values_of(item);
+    const std::vector<std::string> values = record_values(item);
     if (values.empty()) continue;
     const std::string_view key = storage::user_key_of(item.key);
     const std::string name(key.substr(key.find('/') + 1));

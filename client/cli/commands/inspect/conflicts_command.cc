@@ -35,7 +35,7 @@ Json conflict_json(const Options& options, const Conflict& conflict) {
   return json;
 }
 
-std::string name_of(const Options& options, const Conflict& conflict) {
+std::string conflict_name(const Options& options, const Conflict& conflict) {
   std::vector<std::string> parts{shown(conflict.key, options.base64)};
   for (const std::string& field : conflict.path) parts.push_back(shown(field, options.base64));
   return absl::StrJoin(parts, "/");
@@ -64,11 +64,11 @@ ExitCode list(const client::ConflictOptions& which, const Options& options, clie
     if (options.output == OutputFormat::kJson)
       console.out << to_line(conflict_json(options, conflict));
     else if (options.output == OutputFormat::kTable)
-      table.add({dot, conflict.bucket, name_of(options, conflict), what_of(conflict), winner,
+      table.add({dot, conflict.bucket, conflict_name(options, conflict), what_of(conflict), winner,
                  joined(conflict.nodes)});
     else
-      console.out << dot << "\t" << name_of(options, conflict) << "\t" << what_of(conflict) << "\t"
-                  << winner << "\n";
+      console.out << dot << "\t" << conflict_name(options, conflict) << "\t" << what_of(conflict)
+                  << "\t" << winner << "\n";
   }
   if (options.output == OutputFormat::kTable) console.out << table.take();
   tell_unreachable(*found, console);
@@ -90,7 +90,7 @@ ExitCode show(const Options& options, const Conflict& conflict, Console& console
     console.out << to_line(conflict_json(options, conflict));
     return finish_output(kOk, options.output, console);
   }
-  console.err << name_of(options, conflict) << " in bucket " << conflict.bucket << ": "
+  console.err << conflict_name(options, conflict) << " in bucket " << conflict.bucket << ": "
               << what_of(conflict) << ", lost to " << client::format_dot(conflict.winner) << "\n";
   if (conflict.value.has_value()) {
     console.out << (options.base64 ? client::encode_base64(*conflict.value) : *conflict.value);
@@ -156,7 +156,7 @@ ExitCode restore(const Options& options, client::Client& client, const Conflict&
     console.out << to_line(json);
   } else {
     console.err << write_line(*result) << "restored " << what_of(conflict) << " of "
-                << name_of(options, conflict)
+                << conflict_name(options, conflict)
                 << (names.empty() ? "" : ", in the place of " + joined(names)) << "\n";
   }
   return finish_output(kOk, options.output, console);

@@ -7,9 +7,6 @@ add_custom_command(
   COMMENT "Embedding the OpenAPI file"
   VERBATIM)
 add_custom_target(kv_openapi DEPENDS "${embedded}")
-add_dependencies(kv_generated kv_openapi)
 
 kv_library(kv_http_api SRCS answers.cc browsers.cc buckets.cc call.cc collections.cc data_api.cc etag.cc input.cc keys.cc scan.cc watch.cc
-           DEPS kv_metrics kv_admission PRIVATE_DEPS kv_memory nlohmann_json::nlohmann_json absl::strings)
-add_dependencies(kv_http_api kv_openapi)
-target_include_directories(kv_http_api PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
+           DEPS kv_metrics kv_admission PRIVATE_DEPS kv_memory nlohmann_json::nlohmann_json absl::strings GENERATED_BY kv_openapi)

@@ -10,6 +10,7 @@
 #include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/ssl.hpp>
+#include <boost/asio/ssl/impl/src.hpp>  // The only file that uses this part of Asio compiles it.
 #include <boost/asio/write.hpp>
 #include <chrono>
 #include <cstdlib>
