@@ -1,5 +1,5 @@
-// A set of dots: what a replica knows, what a version supersedes, what a client has read. One type
-// for all three.
+// Dunlin's vector clock, as a set of dots: what a replica knows, what a version supersedes, what a
+// client has read. One type for all three.
 //
 // It holds the counters of an actor as runs, ascending and never adjacent. In the common case that is one run from 1 to the
 // actor's latest write (the *base*), so a set of millions of dots costs a few bytes per actor; runs above the base are the
