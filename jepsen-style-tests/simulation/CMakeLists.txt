@@ -1,5 +1,9 @@
 # The core as simulations see it: with marks and planted bugs.
-kv_library(kv_simulation SRCS commands.cc coverage.cc layout.cc plan.cc plan_one_server.cc plan_regions.cc plan_wrong_clock.cc run.cc run_bounds.cc run_faults.cc run_one_server.cc run_reform.cc run_regions.cc run_scrub.cc run_upgrade.cc transcript.cc trial.cc oracle.cc oracle_damage.cc oracle_numbers.cc oracle_order.cc oracle_requests.cc violations.cc
+kv_library(kv_simulation SRCS commands.cc coverage.cc layout.cc plan.cc plan_one_server.cc plan_regions.cc plan_wrong_clock.cc run.cc run_log.cc transcript.cc trial.cc oracle.cc oracle_damage.cc oracle_numbers.cc oracle_order.cc oracle_requests.cc violations.cc
+                drivers/command_clients.cc drivers/disk_faults.cc drivers/fault_injector.cc drivers/key_value_clients.cc drivers/mender.cc
+                drivers/network_faults.cc drivers/node_control.cc drivers/one_server_faults.cc drivers/topology_changes.cc
+                judges/answer_judge.cc judges/bank_judge.cc judges/bounds_judge.cc judges/client_operation.cc judges/final_judge.cc judges/format_judge.cc
+                judges/indexes.cc judges/local_judge.cc judges/majority_judge.cc judges/process_judge.cc judges/scrub_judge.cc judges/topology_judge.cc
                 bank/bank_clients.cc bank/drills.cc bank/ledger.cc bank/plan_bank.cc tracer.cc wire_text_codec.cc
                 purposes/application.cc purposes/high_scores.cc purposes/rate_limiter.cc purposes/recent_entries.cc purposes/session_store.cc
                 conflicts/conflict_model.cc conflicts/oracle_conflicts.cc

@@ -59,7 +59,7 @@ class Layout {
       next_look_ = after_ms(cluster_.now(), 20);
       document = std::max(document, encode_topology(cluster_.ring().topology()).size());
       return cluster_.ring().topology().plan.state == kv::Plan::State::kDone &&
-             cluster_.is_settled();
+             cluster_.inspect().is_settled();
     });
     const double rest_s = kRestMs / 1000.0;
     const auto per_node = [&](std::uint64_t count) {
@@ -90,8 +90,8 @@ class Layout {
   }
 
   Sent sent() const {
-    return {cluster_.messages_sent() + cluster_.heartbeats_sent(),
-            cluster_.bytes_sent() + cluster_.heartbeats_sent() * kHeartbeatBytes};
+    return {cluster_.network().messages_sent() + cluster_.heartbeats().sent(),
+            cluster_.network().bytes_sent() + cluster_.heartbeats().sent() * kHeartbeatBytes};
   }
   Sent since(const Sent& before) const {
     const Sent now = sent();
@@ -109,8 +109,8 @@ class Layout {
     if (cluster_.now() < next_look_) return false;
     next_look_ = after_ms(cluster_.now(), 50);
     for (std::size_t node = 0; node < nodes_; ++node) {
-      if (!cluster_.remembers_votes(node)) return false;
-      const CoreStatus status = cluster_.status(node);
+      if (!cluster_.inspect().remembers_votes(node)) return false;
+      const CoreStatus status = cluster_.inspect().status(node);
       if (status.replicas_unfit > 0) return false;
     }
     return true;
@@ -121,9 +121,9 @@ class Layout {
     const Instant began = cluster_.now();
     const std::uint64_t version = cluster_.ring().version() + 1;
     change.deadline = after_ms(began, 60'000);
-    cluster_.change(0, std::move(change));
+    cluster_.clients().change(0, std::move(change));
     await("all members know the next version", [&] {
-      while (shown_ < nodes_ && cluster_.version(shown_) >= version) ++shown_;
+      while (shown_ < nodes_ && cluster_.nodes().version(shown_) >= version) ++shown_;
       return shown_ == nodes_;
     });
     shown_ = 0;

@@ -65,7 +65,7 @@ Oracle::OfKey& Oracle::of(const std::string& storage_key) {
   if (is_new) {
     has_redis_keys_ |= is_redis_key(storage_key);
     it->second.name = &it->first;
-    it->second.partition = cluster_->home_of(storage_key);
+    it->second.partition = cluster_->keys().home_of(storage_key);
   }
   return it->second;
 }
@@ -156,7 +156,7 @@ void Oracle::check_installed(std::size_t node, Partition partition) {
   Mirror& here = mirror(node, partition);
   if (here.is_installing) return;
   for (const std::string& name : std::exchange(here.unchecked, {}))
-    check_object(node, of(name), cluster_->object(node, {name, partition}));
+    check_object(node, of(name), cluster_->inspect().object(node, {name, partition}));
 }
 
 void Oracle::check_object(std::size_t node, const OfKey& known, const Object& object) {
@@ -222,7 +222,7 @@ Clock Oracle::replace(std::size_t node, Partition partition, Clock clock) {
   here.digest = 0;
   here.contexts.clear();
   here.unchecked.clear();
-  here.is_installing = cluster_->replica(node, partition).installation.has_value();
+  here.is_installing = cluster_->inspect().replica(node, partition).installation.has_value();
   for (auto& [name, key] : keys_)
     if (key.partition == partition && key.digests.size() > node) key.digests[node] = 0;
   return std::exchange(here.clock, std::move(clock));
@@ -349,8 +349,8 @@ void Oracle::judge_by_true_time(std::size_t wrong_node) {
 void Oracle::check_skew() {
   if (true_time_.has_value()) true_time_->check_nodes();
   for (std::size_t node = 0; node < cluster_->size(); ++node)
-    if (!skew_->might_have_been_off(node) && cluster_->is_up(node) && cluster_->is_skewed(node) &&
-        !skew_->may_be_off(node))
+    if (!skew_->might_have_been_off(node) && cluster_->nodes().is_up(node) &&
+        cluster_->inspect().is_skewed(node) && !skew_->may_be_off(node))
       violate(
           Check::kSkewGuarded,
           absl::StrCat(name_of_node(node), " takes its clock for off, and no majority ever was"));
@@ -363,17 +363,17 @@ void Oracle::note_walls() {
 
 void Oracle::note_offsets() {
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
-    const std::int64_t offset_ms = cluster_->wall(node).ms - now_ms();
+    const std::int64_t offset_ms = cluster_->clocks().wall(node).ms - now_ms();
     greatest_offset_ms_ = std::max(greatest_offset_ms_, offset_ms);
     least_offset_ms_ = std::min(least_offset_ms_, offset_ms);
-    least_wall_ms_ = std::min(least_wall_ms_, cluster_->wall(node).ms);
+    least_wall_ms_ = std::min(least_wall_ms_, cluster_->clocks().wall(node).ms);
   }
 }
 
 std::pair<std::int64_t, std::int64_t> Oracle::offsets_ms() const {
   std::pair range(least_offset_ms_, greatest_offset_ms_);
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
-    const std::int64_t offset_ms = cluster_->wall(node).ms - now_ms();
+    const std::int64_t offset_ms = cluster_->clocks().wall(node).ms - now_ms();
     range = {std::min(range.first, offset_ms), std::max(range.second, offset_ms)};
   }
   return range;
@@ -387,7 +387,7 @@ std::int64_t Oracle::clock_spread_ms() const {
 // A node that corrects its time takes it from clocks that it hears or remembers.
 WallMs Oracle::least_time_at(std::size_t node) const {
   if (true_time_.has_value() && true_time_->knows_time(node)) return true_time_->earliest();
-  if (!may_correct_clocks()) return cluster_->wall(node);
+  if (!may_correct_clocks()) return cluster_->clocks().wall(node);
   return WallMs{now_ms() + offsets_ms().first - skew_->reading_error_ms()};
 }
 
@@ -405,7 +405,8 @@ void Oracle::check_time(const OfKey& key, const Version& version) {
   const bool knows_time = true_time_.has_value() && true_time_->knows_time(issuer);
   // A corrected time comes from some node's clock. A node that does not know the true time may use its own.
   const std::int64_t most_ms =
-      knows_time ? greatest_wall_ms() : std::max(greatest_wall_ms(), cluster_->wall(issuer).ms);
+      knows_time ? greatest_wall_ms()
+                 : std::max(greatest_wall_ms(), cluster_->clocks().wall(issuer).ms);
   const std::int64_t wall_ms = std::min(skew_->wall_in_use().ms, most_ms);
   const std::int64_t floor_ms =
       std::min(greatest_marker_[key.partition].wall_ms(), greatest_wall_ms());
@@ -467,15 +468,16 @@ void Oracle::on_disk_changed(std::size_t node) {
   lost_something_ = true;
   for (std::uint32_t p = 0; p < cluster_->ring().all_partitions(); ++p) {
     const Partition partition{static_cast<std::uint16_t>(p)};
-    Clock lost = replace(node, partition, cluster_->replica(node, partition).clock);
+    Clock lost = replace(node, partition, cluster_->inspect().replica(node, partition).clock);
     for (std::size_t other = 0; other < cluster_->size(); ++other)
       lost = lost.minus(mirror(other, partition).clock);
     forgotten_[partition].join(lost);
-    for (const auto& [key, object] : cluster_->whole_objects(node, partition))
+    for (const auto& [key, object] : cluster_->inspect().whole_objects(node, partition))
       put_object(node, mirror(node, partition), of(key), object);
   }
   std::vector<storage::Conflict> noted;
-  for (auto& [at, conflict] : cluster_->conflicts(node)) noted.push_back(std::move(conflict));
+  for (auto& [at, conflict] : cluster_->inspect().conflicts(node))
+    noted.push_back(std::move(conflict));
   conflicts_.disk_changed(node, noted);
   drop_holders(node);
 }
@@ -528,11 +530,12 @@ void Oracle::check_winners() {
     const Clock& clock = mirror(first, key->partition).clock;
     for (const NodeIndex node : cluster_->ring().replicas(key->partition))
       if (!mirror(node.value, key->partition)
-               .clock.covers(dots_of(cluster_->object(node.value, {name, key->partition}))))
+               .clock.covers(
+                   dots_of(cluster_->inspect().object(node.value, {name, key->partition}))))
         violate(Check::kVersionNamed, absl::StrCat(name_of_node(node.value), " holds a version of ",
                                                    name, " whose dot it never processed"));
     if (storage::policy_of(name).is_ordered()) {
-      const Object left{cluster_->object(first, {name, key->partition}).versions, {}};
+      const Object left{cluster_->inspect().object(first, {name, key->partition}).versions, {}};
       check_greatest(first, *key, clock, left);
       if (!left.versions.empty()) check_later(*key, left.versions.front().dot);
     }

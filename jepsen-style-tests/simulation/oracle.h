@@ -295,7 +295,7 @@ class Oracle {
   }
   bool may_be_gone(Dot dot) const;  // a delete, or expired
   Partition partition_of(const std::string& storage_key) const {
-    return cluster_->home_of(storage_key);
+    return cluster_->keys().home_of(storage_key);
   }
   void check_not_above_sent(const ReadItem& item);  // also while replicas differ
   void check_time(const OfKey& key, const Version& version);
@@ -308,7 +308,8 @@ class Oracle {
   // How many of these replicas a request needs.
   std::size_t needed_of(const std::vector<NodeIndex>& replicas, Reach reach) const;
   bool is_counted(std::size_t node, Reach reach) const {
-    return reach.level != Level::kLocal || cluster_->site(node) == cluster_->site(reach.node);
+    return reach.level != Level::kLocal ||
+           cluster_->regions().site(node) == cluster_->regions().site(reach.node);
   }
   void drop_holders(std::size_t node);
   void check_request(const Delta& delta);

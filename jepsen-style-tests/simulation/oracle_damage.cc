@@ -19,7 +19,7 @@ void Oracle::rots(std::size_t node, storage::Family family, const std::string& k
 // What a damaged replica held and no other ever did is lost: only what was damaged may be.
 bool Oracle::discarded(std::size_t node, Partition partition) {
   const auto rotten = rotten_.extract({partition, node});
-  if (rotten.empty() && cluster_->has_reformed()) {
+  if (rotten.empty() && cluster_->nodes().has_reformed()) {
     left(node, partition);
     return false;
   }
@@ -125,7 +125,8 @@ bool Oracle::is_rotten_on(std::size_t node) const {
 bool Oracle::is_rotten_beside(std::size_t node) const {
   for (std::uint32_t p = 0; p < cluster_->ring().all_partitions(); ++p) {
     const Partition partition{static_cast<std::uint16_t>(p)};
-    if (cluster_->is_replica(node, partition) && is_rotten_beside(node, partition)) return true;
+    if (cluster_->inspect().is_replica(node, partition) && is_rotten_beside(node, partition))
+      return true;
   }
   return false;
 }

@@ -70,7 +70,7 @@ bool Oracle::may_keep_duplicate(const std::string& storage_key) {
   if (may_forget_requests() || lost_a_disk_ || reached(simulation::Mark::kLogCut) > cuts_before_)
     return true;
   if (!renewed_an_actor_) return false;
-  if (cluster_->has_reformed()) return true;
+  if (cluster_->nodes().has_reformed()) return true;
   return std::ranges::any_of(attempts_, [&](const auto& entry) {
     const Actor actor = entry.first.actor;
     const MadeAttempt& made = entry.second;
@@ -104,7 +104,7 @@ std::size_t Oracle::first_replica(Partition partition) const {
 
 // By that node; 0 if there is nothing.
 FixedPoint Oracle::number_shown(const std::string& storage_key, std::size_t node) const {
-  const Object object = cluster_->object(node, {storage_key, partition_of(storage_key)});
+  const Object object = cluster_->inspect().object(node, {storage_key, partition_of(storage_key)});
   if (object.versions.empty()) return {};
   const auto shown = storage::policy_of(storage_key).shown(object.versions);
   const auto number = FixedPoint::parse(shown.empty() ? "0" : shown.front().value.value_or(""));
@@ -135,7 +135,8 @@ void Oracle::check_counters() {
   for (const OfKey* key : stored_keys()) {
     if (!storage::policy_of(*key->name).adds()) continue;
     // In format 1, a sharded database stores no resets.
-    if (cluster_->first_format() < 2 && layout::is_in_sharded_database(*key->name)) continue;
+    if (cluster_->options().voted_format < 2 && layout::is_in_sharded_database(*key->name))
+      continue;
     const std::size_t first = first_replica(key->partition);
     const FixedPoint number = number_shown(*key->name, first);
     const auto right = additions_.total(*key->name, mirror(first, key->partition).clock);
@@ -152,7 +153,7 @@ void Oracle::check_repeated_puts() {
   for (const OfKey* key : stored_keys()) {
     if (!storage::policy_of(*key->name).keeps_each() || may_keep_duplicate(*key->name)) continue;
     const std::size_t first = cluster_->ring().replicas(key->partition).front().value;
-    const Object object = cluster_->object(first, {*key->name, key->partition});
+    const Object object = cluster_->inspect().object(first, {*key->name, key->partition});
     std::set<std::string> values;
     for (const Version& version : object.versions)
       if (!values.insert(version.value.value_or("")).second)
@@ -163,14 +164,14 @@ void Oracle::check_repeated_puts() {
 // What survives whatever disks were lost is another check's business.
 void Oracle::check_key_counts() {
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
-    if (!cluster_->is_member(node)) continue;
+    if (!cluster_->nodes().is_member(node)) continue;
     std::uint64_t keys = 0;
     for (std::uint32_t p = 0; p < cluster_->ring().all_partitions(); ++p)
       if (const Partition partition{static_cast<std::uint16_t>(p)};
           partition != cluster_->ring().catalog())
-        for (const auto& [key, versions] : cluster_->objects(node, partition))
+        for (const auto& [key, versions] : cluster_->inspect().objects(node, partition))
           keys += versions.front().value.has_value() ? 1U : 0U;
-    const std::uint64_t counted = cluster_->status(node).keys;
+    const std::uint64_t counted = cluster_->inspect().status(node).keys;
     if (keys != counted)
       violate(Check::kKeysCounted,
               absl::StrCat("n", node + 1, " counts ", counted, " keys and holds ", keys));

@@ -73,8 +73,10 @@ void Oracle::acknowledged(const std::string& storage_key, const WriteResult& res
   const std::size_t wanted = std::min(needed_of(ring.sources(key.partition), reach),
                                       needed_of(ring.targets(key.partition), reach));
   // During a move `acks` counts the smaller set of replicas, and the move may have ended since.
-  const bool is_enough = had >= wanted && (result.acks >= wanted || cluster_->has_reformed());
-  if ((!is_enough && (!cluster_->has_reformed() || cluster_->is_settled())) || result.acks > had)
+  const bool is_enough =
+      had >= wanted && (result.acks >= wanted || cluster_->nodes().has_reformed());
+  if ((!is_enough && (!cluster_->nodes().has_reformed() || cluster_->inspect().is_settled())) ||
+      result.acks > had)
     violate(reach.level == Level::kLocal ? Check::kLocalHonest : Check::kLevelHonest,
             absl::StrCat(to_string(result.dot), " was acknowledged at ", to_string(reach.level),
                          durability == Durability::kDisk ? " on disk" : "", " with ", result.acks,

@@ -235,7 +235,7 @@ Action make_rot(Rng& rng, const Plan& plan, std::int64_t at_ms) {
   return action;
 }
 
-// Every few seconds an operator plans a change, and somebody commits it a moment later: run_reform.cc chooses which. Often another one
+// Every few seconds an operator plans a change, and somebody commits it a moment later: TopologyChanges chooses which. Often another one
 // does something else in the same moment, at another node.
 void add_reforms(Plan& plan) {
   Rng rng = stream(plan.seed, "reform");

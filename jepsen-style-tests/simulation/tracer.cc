@@ -51,8 +51,8 @@ void Tracer::catch_up() {
     if (const std::uint64_t count = simulation::marks_reached[i];
         std::exchange(marks_[i], count) != count)
       write(absl::StrCat("n", last_node_ + 1, " mark ", std::string(simulation::kMarkNames[i])));
-  for (; warnings_ < cluster_.warnings().size(); ++warnings_)
-    write("warning of " + cluster_.warnings()[warnings_]);
+  for (; warnings_ < cluster_.effects().warnings().size(); ++warnings_)
+    write("warning of " + cluster_.effects().warnings()[warnings_]);
 }
 
 void Tracer::print(const std::string& line) {

@@ -181,7 +181,7 @@ void Scene::learn_actors() {
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
     for (std::uint32_t p = 0; p < cluster_->ring().partitions(); ++p) {
       const std::uint64_t actor =
-          cluster_->replica(node, Partition{static_cast<std::uint16_t>(p)}).actor.id;
+          cluster_->inspect().replica(node, Partition{static_cast<std::uint16_t>(p)}).actor.id;
       if (actor == 0 || actors_.contains(actor)) continue;
       actors_[actor] = absl::StrCat("n", node + 1, std::string(actors_of_[node]++, '\''));
     }
@@ -246,22 +246,22 @@ std::string Scene::write(const Words& words) {
   for (const std::string& word : rest)
     if (word.starts_with("id=")) options.request_id = word.substr(3);
   const std::size_t node = node_of(words.at(1));
-  if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
+  if (!cluster_->nodes().is_up(node)) return absl::StrCat(words[1], " is down\n");
   if (has(rest, "session")) {
     options.after = session_.hlc;
-    options.session = needs_of(session_, cluster_->partition_of(words.at(2)));
+    options.session = needs_of(session_, cluster_->keys().partition_of(words.at(2)));
   }
   if (words.back() == "&") {
     begun_.emplace_back(absl::StrCat(words[0], " ", words[1], " ", words[2], " ", words[3]),
-                        cluster_->write(node, words.at(2), words.at(3), options));
+                        cluster_->clients().write(node, words.at(2), words.at(3), options));
     return "";
   }
-  const WriteResult result = cluster_->write_now(
+  const WriteResult result = cluster_->clients().write_now(
       node, words.at(2),
       is_put ? std::optional(words.at(3) == R"("")" ? "" : words.at(3)) : std::nullopt, options);
   if (has(rest, "session") && result.outcome == kv::Outcome::kApplied) {
     session_.hlc = std::max(session_.hlc, result.hlc);
-    note_write(session_, cluster_->partition_of(words.at(2)), result.dot);
+    note_write(session_, cluster_->keys().partition_of(words.at(2)), result.dot);
   }
   if (result.outcome == kv::Outcome::kApplied)
     return absl::StrCat("ok ", name(result.dot), ", ", result.acks, " acks", about_strict(result),
@@ -274,18 +274,18 @@ std::string Scene::write(const Words& words) {
 
 std::string Scene::read(const Words& words) {
   const std::size_t node = node_of(words.at(1));
-  if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
+  if (!cluster_->nodes().is_up(node)) return absl::StrCat(words[1], " is down\n");
   if (words.back() == "&") {
     begun_.emplace_back(absl::StrCat("get ", words[1], " ", words.at(2)),
-                        cluster_->read(node, words[2], level_of(words), 2000));
+                        cluster_->clients().read(node, words[2], level_of(words), 2000));
     return "";
   }
   const bool in_session = has(words, "session");
-  const Partition partition = cluster_->partition_of(words.at(2));
+  const Partition partition = cluster_->keys().partition_of(words.at(2));
   std::optional<Clock> needs;
   if (in_session) needs = session_.needs[partition];
   const ClientReadReply reply =
-      cluster_->read_now(node, words.at(2), level_of(words), std::move(needs));
+      cluster_->clients().read_now(node, words.at(2), level_of(words), std::move(needs));
   if (reply.code != absl::StatusCode::kOk) return describe(reply);
   token_ = reply.items.at(0).token;
   if (in_session) {
@@ -299,15 +299,15 @@ std::string Scene::read(const Words& words) {
 // redis-readonly: of such a client after READONLY
 std::string Scene::run_redis(const Words& words) {
   const std::size_t node = node_of(words.at(1));
-  if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
+  if (!cluster_->nodes().is_up(node)) return absl::StrCat(words[1], " is down\n");
   if (words.back() == "&") {
     begun_.emplace_back(absl::StrCat("redis ", words[1], " ", words.at(2)),
-                        cluster_->command(node, {words.begin() + 2, words.end() - 1}));
+                        cluster_->clients().command(node, {words.begin() + 2, words.end() - 1}));
     return "";
   }
   const bool is_other = words[0] != "redis";
   const auto end = words.back() == "now" ? std::prev(words.end()) : words.end();
-  const ClientCommandReply answer = cluster_->answer_now(cluster_->command(
+  const ClientCommandReply answer = cluster_->clients().answer_now(cluster_->clients().command(
       node, {words.begin() + 2, end}, 1000, Level::kOne, is_other ? Clock{} : redis_seen_,
       {.may_be_stale = words[0] == "redis-readonly"}));
   if (answer.wrote.counter > 0 && !is_other)
@@ -317,34 +317,34 @@ std::string Scene::run_redis(const Words& words) {
 
 std::string Scene::show(const std::string& key) {
   std::string out;
-  const auto [storage_key, partition] = cluster_->place(key);
+  const auto [storage_key, partition] = cluster_->keys().place(key);
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
-    if (!cluster_->is_replica(node, partition)) continue;
-    const auto objects = cluster_->objects(node, partition);
+    if (!cluster_->inspect().is_replica(node, partition)) continue;
+    const auto objects = cluster_->inspect().objects(node, partition);
     const auto it = objects.find(storage_key);
     std::vector<Version> versions = it == objects.end() ? std::vector<Version>{} : it->second;
     if (storage::policy_of(storage_key).adds())
       std::transform(versions.begin(), versions.end(), versions.begin(), as_told);
     absl::StrAppend(&out, "n", node + 1,
-                    cluster_->is_up(node) ? ": " : " (down): ", describe(versions), "  ",
-                    name(cluster_->replica(node, partition).clock), "\n");
+                    cluster_->nodes().is_up(node) ? ": " : " (down): ", describe(versions), "  ",
+                    name(cluster_->inspect().replica(node, partition).clock), "\n");
   }
   return out;
 }
 
 std::string Scene::converge() {
-  const bool quiet = cluster_->run_until([&] { return cluster_->is_quiet(); }, 30'000);
+  const bool quiet = cluster_->run_until([&] { return cluster_->inspect().is_quiet(); }, 30'000);
   std::uint64_t transfers = 0;
   for (std::size_t node = 0; node < cluster_->size(); ++node)
-    transfers += cluster_->status(node).anti_entropy.full_transfers;
+    transfers += cluster_->inspect().status(node).anti_entropy.full_transfers;
   return quiet ? absl::StrCat("equal, logs empty; full transfers so far: ", transfers, "\n")
-               : absl::StrCat("not equal within 30 s: ", cluster_->difference(), "\n");
+               : absl::StrCat("not equal within 30 s: ", cluster_->inspect().difference(), "\n");
 }
 
 std::string Scene::conflicts() {
   std::string out;
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
-    const auto noted = cluster_->conflicts(node);
+    const auto noted = cluster_->inspect().conflicts(node);
     if (noted.empty()) absl::StrAppend(&out, "n", node + 1, ": none\n");
     for (const auto& [at, conflict] : noted)
       absl::StrAppend(&out, "n", node + 1, ": ", describe({conflict.lost}), " lost to ",
@@ -356,8 +356,8 @@ std::string Scene::conflicts() {
 std::string Scene::clocks() {
   std::string out;
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
-    if (!cluster_->is_up(node)) continue;
-    const CoreStatus status = cluster_->status(node);
+    if (!cluster_->nodes().is_up(node)) continue;
+    const CoreStatus status = cluster_->inspect().status(node);
     absl::StrAppend(&out, "n", node + 1, ": ", status.skewed ? "off, " : "fit to order writes, ",
                     status.clock_skew_ms, " ms ahead of the majority\n");
   }
@@ -367,8 +367,8 @@ std::string Scene::clocks() {
 std::string Scene::logs() {
   std::string out;
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
-    if (!cluster_->is_up(node)) continue;
-    const CoreStatus status = cluster_->status(node);
+    if (!cluster_->nodes().is_up(node)) continue;
+    const CoreStatus status = cluster_->inspect().status(node);
     absl::StrAppend(&out, "n", node + 1, ": ", status.dot_log_entries, " entries");
     for (std::size_t peer = 0; peer < status.peers.size(); ++peer)
       if (status.peers[peer].transfers_owed > 0)
@@ -382,7 +382,8 @@ std::string Scene::fill(std::size_t node, std::int64_t keys) {
   WriteOptions options;
   options.level = Level::kOne;
   for (std::int64_t i = 0; i < keys; ++i)
-    if (const WriteResult result = cluster_->write_now(node, absl::StrCat("k", i), "v", options);
+    if (const WriteResult result =
+            cluster_->clients().write_now(node, absl::StrCat("k", i), "v", options);
         result.outcome != kv::Outcome::kApplied)
       return absl::StrCat(result.message, "\n");
   return "";
@@ -391,7 +392,7 @@ std::string Scene::fill(std::size_t node, std::int64_t keys) {
 // The numbers are rounded, so that a page more or less does not change them.
 std::string Scene::work(std::size_t node) {
   const WorkMeter::Work work = meter_.take(node);
-  const auto keys = static_cast<double>(cluster_->objects(node, Partition{0}).size());
+  const auto keys = static_cast<double>(cluster_->inspect().objects(node, Partition{0}).size());
   const auto per_key = [&](std::uint64_t count) { return static_cast<double>(count) / keys; };
   return absl::StrFormat("per key: received %.0f, stored %.0f, logged %.0f\n",
                          per_key(work.objects_received), per_key(work.objects_stored),
@@ -401,11 +402,11 @@ std::string Scene::work(std::size_t node) {
 // A new watcher of all keys, or the last one, who comes back with its token.
 std::string Scene::watch(const Words& words) {
   const std::size_t node = node_of(words.at(1));
-  if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
+  if (!cluster_->nodes().is_up(node)) return absl::StrCat(words[1], " is down\n");
   Watcher& watcher = watchers_[node];
   if (!has(words, "again")) watcher.token.reset();
-  watcher.feed =
-      std::make_unique<Feed>(cluster_->engine(node), cluster_->ring().catalog(), FeedLimits{});
+  watcher.feed = std::make_unique<Feed>(cluster_->disks().engine(node), cluster_->ring().catalog(),
+                                        FeedLimits{});
   auto opened = watcher.feed->open({"", ""}, watcher.token);
   if (!opened.ok()) return absl::StrCat(std::string(opened.status().message()), "\n");
   watcher.watch = *std::move(opened);
@@ -426,11 +427,12 @@ std::string Scene::follow(const Words& words) {
 
 std::string Scene::events(std::size_t node) {
   Watcher& watcher = watchers_[node];
-  if (!watcher.watch.has_value() || !cluster_->is_up(node)) return "nobody watches\n";
+  if (!watcher.watch.has_value() || !cluster_->nodes().is_up(node)) return "nobody watches\n";
   std::string out;
   for (bool more = true; more;) {
     const absl::Status advanced = watcher.feed->advance();
-    const auto page = watcher.feed->read(*watcher.watch, cluster_->time_at(node).earliest());
+    const auto page =
+        watcher.feed->read(*watcher.watch, cluster_->nodes().time_at(node).earliest());
     if (!advanced.ok() || !page.ok())
       return absl::StrCat(out, std::string(page.status().message()), "\n");
     for (const FeedEvent& event : page->events)
@@ -446,7 +448,7 @@ std::string Scene::events(std::size_t node) {
 std::string Scene::plan(const Words& words) {
   ClientChange asked;
   const std::size_t node = node_of(words.at(1));
-  if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
+  if (!cluster_->nodes().is_up(node)) return absl::StrCat(words[1], " is down\n");
   asked.deadline = after_ms(cluster_->now(), 2000);
   asked.kind = words[0] == "plan"      ? ClientChange::Kind::kPlan
                : words[0] == "commit"  ? ClientChange::Kind::kCommit
@@ -461,17 +463,18 @@ std::string Scene::plan(const Words& words) {
       asked.version = static_cast<std::uint64_t>(number_of(words[i]));
     if (words[i - 1] == "add")
       asked.change.adds.push_back(
-          {.id = words[i], .zone = "", .region = cluster_->site(node_of(words[i]))});
-    if (words[i - 1] == "place") asked.change.regions[words[i]] = cluster_->site(node_of(words[i]));
+          {.id = words[i], .zone = "", .region = cluster_->regions().site(node_of(words[i]))});
+    if (words[i - 1] == "place")
+      asked.change.regions[words[i]] = cluster_->regions().site(node_of(words[i]));
     if (words[i - 1] == "replicas")
       asked.change.replicas = static_cast<std::uint32_t>(number_of(words[i]));
     if (words[i - 1] == "without") asked.without.insert(words[i]);
     if (words[i - 1] == "remove") asked.change.removes.push_back(words[i]);
     if (words[i - 1] == "lost") asked.lost.push_back(words[i]);
   }
-  const std::uint64_t id = cluster_->change(node, std::move(asked));
-  cluster_->run_until([&] { return cluster_->change_reply(id) != nullptr; }, 2500);
-  const ClientChangeReply* reply = cluster_->change_reply(id);
+  const std::uint64_t id = cluster_->clients().change(node, std::move(asked));
+  cluster_->run_until([&] { return cluster_->clients().change_reply(id) != nullptr; }, 2500);
+  const ClientChangeReply* reply = cluster_->clients().change_reply(id);
   if (reply == nullptr) return "no answer\n";
   return reply->message.empty() ? absl::StrCat("version ", reply->version, "\n")
                                 : absl::StrCat("refused: ", reply->message, "\n");
@@ -499,9 +502,9 @@ std::string described(const Topology& topology) {
 std::string Scene::shown() {
   std::string out;
   for (std::size_t node = 0; node < cluster_->size(); ++node)
-    if (cluster_->is_up(node))
-      absl::StrAppend(&out, "n", node + 1, ": ", described(cluster_->shown_by(node).topology()),
-                      "\n");
+    if (cluster_->nodes().is_up(node))
+      absl::StrAppend(&out, "n", node + 1, ": ",
+                      described(cluster_->nodes().shown_by(node).topology()), "\n");
   return out;
 }
 
@@ -510,7 +513,7 @@ std::string Scene::until(const Words& words) {
   const std::size_t node = node_of(words.at(1));
   const std::string& what = words.at(2);
   const auto is_so = [&] {
-    const Ring& ring = cluster_->shown_by(node);
+    const Ring& ring = cluster_->nodes().shown_by(node);
     const Move* const move = ring.move_of(Partition{0});
     if (number_of(what) > 0) return ring.version() >= static_cast<std::uint64_t>(number_of(what));
     if (what == "moved") return move == nullptr;
@@ -525,21 +528,23 @@ std::string Scene::answers() {
   std::string out;
   for (const auto& [asked, id] : std::exchange(begun_, {})) {
     if (asked.starts_with("redis")) {
-      cluster_->run_until([&, id = id] { return cluster_->command_reply(id) != nullptr; }, 2500);
-      const ClientCommandReply* reply = cluster_->command_reply(id);
+      cluster_->run_until([&, id = id] { return cluster_->clients().command_reply(id) != nullptr; },
+                          2500);
+      const ClientCommandReply* reply = cluster_->clients().command_reply(id);
       absl::StrAppend(&out, asked, ": ", reply == nullptr ? "no answer" : redis::say(reply->reply),
                       "\n");
       continue;
     }
     if (asked.starts_with("get")) {
-      const bool came =
-          cluster_->run_until([&, id = id] { return cluster_->read_reply(id) != nullptr; }, 2500);
+      const bool came = cluster_->run_until(
+          [&, id = id] { return cluster_->clients().read_reply(id) != nullptr; }, 2500);
       absl::StrAppend(&out, asked, ": ",
-                      came ? describe(*cluster_->read_reply(id)) : "no answer\n");
+                      came ? describe(*cluster_->clients().read_reply(id)) : "no answer\n");
       continue;
     }
-    cluster_->run_until([&, id = id] { return cluster_->write_result(id) != nullptr; }, 2500);
-    const WriteResult* result = cluster_->write_result(id);
+    cluster_->run_until([&, id = id] { return cluster_->clients().write_result(id) != nullptr; },
+                        2500);
+    const WriteResult* result = cluster_->clients().write_result(id);
     absl::StrAppend(&out, asked, ": ",
                     result == nullptr                             ? "no answer"
                     : result->outcome == kv::Outcome::kApplied    ? "ok" + about_strict(*result)
@@ -552,26 +557,27 @@ std::string Scene::answers() {
 
 std::string Scene::pin(const Words& words) {
   const std::size_t node = node_of(words.at(1));
-  const std::uint64_t id = cluster_->change(node, {.kind = ClientChange::Kind::kPin,
-                                                   .deadline = after_ms(cluster_->now(), 2000),
-                                                   .pin = {"redis0", words.at(2)}});
-  if (!cluster_->run_until([&] { return cluster_->change_reply(id) != nullptr; }, 2500))
+  const std::uint64_t id =
+      cluster_->clients().change(node, {.kind = ClientChange::Kind::kPin,
+                                        .deadline = after_ms(cluster_->now(), 2000),
+                                        .pin = {"redis0", words.at(2)}});
+  if (!cluster_->run_until([&] { return cluster_->clients().change_reply(id) != nullptr; }, 2500))
     return "no answer\n";
-  const ClientChangeReply& reply = *cluster_->change_reply(id);
+  const ClientChangeReply& reply = *cluster_->clients().change_reply(id);
   return reply.message.empty() ? "" : reply.message + "\n";
 }
 
 std::string Scene::region_fault(const Words& words) {
   if (words[0] == "isolate") {
-    cluster_->isolate_region(words[1]);
+    cluster_->network().isolate_region(words[1]);
     return "";
   }
-  if (!has(cluster_->sites(), words.at(2)) || words[1] == words[2])
+  if (!has(cluster_->regions().sites(), words.at(2)) || words[1] == words[2])
     return "name two different regions\n";
   if (words[0] == "cut")
-    cluster_->cut_regions(words[1], words[2]);
+    cluster_->network().cut_regions(words[1], words[2]);
   else if (words[0] == "link")
-    cluster_->heal_regions(words[1], words[2]);
+    cluster_->network().heal_regions(words[1], words[2]);
   else
     return absl::StrCat(words[0], " takes nodes, not regions\n");
   return "";
@@ -580,34 +586,34 @@ std::string Scene::region_fault(const Words& words) {
 std::string Scene::fault(const Words& words) {
   const std::string& what = words[0];
   if (what == "heal") {
-    cluster_->heal_all();
-    cluster_->set_faults({});
-    cluster_->set_region_bandwidth(0);
+    cluster_->network().heal_all();
+    cluster_->network().set_faults({});
+    cluster_->network().set_region_bandwidth(0);
     return "";
   }
-  if (has(cluster_->sites(), words.at(1))) return region_fault(words);
+  if (has(cluster_->regions().sites(), words.at(1))) return region_fault(words);
   const std::size_t a = node_of(words.at(1));
-  if (what == "isolate") cluster_->isolate(a);
-  if (what == "clock") cluster_->set_wall_offset(a, number_of(words.at(2)));
+  if (what == "isolate") cluster_->network().isolate(a);
+  if (what == "clock") cluster_->clocks().set_wall_offset(a, number_of(words.at(2)));
   if (what == "isolate" || what == "clock") return "";
   const std::size_t b = node_of(words.at(2));
-  if (what == "cut") cluster_->cut(a, b);
+  if (what == "cut") cluster_->network().cut(a, b);
   if (what == "hold")
-    cluster_->hold(a, b, [words](const Message& message) {
+    cluster_->network().hold(a, b, [words](const Message& message) {
       return has(words, kind_of(message)) ||
              (has(words, "news") && std::holds_alternative<TopologyNews>(message.body));
     });
-  if (what == "release") cluster_->unclog(a, b);
-  if (what == "link") cluster_->heal(a, b);
-  if (what == "block") cluster_->block(a, b, true);
+  if (what == "release") cluster_->network().unclog(a, b);
+  if (what == "link") cluster_->network().heal(a, b);
+  if (what == "block") cluster_->network().block(a, b, true);
   if (what == "delay") {  // what is sent later may overtake it
     const std::int64_t us = std::max<std::int64_t>(number_of(words.at(3)) * 1000, 50);
-    cluster_->set_link_faults(a, b, {0, 0, true, us, us, 0});
+    cluster_->network().set_link_faults(a, b, {0, 0, true, us, us, 0});
   }
   if (what == "jitter")  // up to so many ms, each message another time; none overtakes
-    cluster_->set_link_faults(a, b, {0, 0, false, 50, number_of(words.at(3)) * 1000, 0});
+    cluster_->network().set_link_faults(a, b, {0, 0, false, 50, number_of(words.at(3)) * 1000, 0});
   if (what == "lose")
-    cluster_->set_link_faults(
+    cluster_->network().set_link_faults(
         a, b, {static_cast<std::uint32_t>(number_of(words.at(3))), 0, false, 50, 500, 0});
   return "";
 }
@@ -619,32 +625,32 @@ std::string Scene::life(const Words& words) {
   if (what == "crash" || what == "stop")
     watchers_[node].watch.reset();  // its token is what it keeps
   if (what == "crash")
-    cluster_->crash(node, has(words, "power")   ? Disk::kUnsyncedLost
-                          : has(words, "wiped") ? Disk::kWiped
-                                                : Disk::kKept);
-  if (what == "stop") cluster_->stop(node);
-  if (what == "resign") cluster_->control(node, "", ClientControl::HandOver{});
+    cluster_->processes().crash(node, has(words, "power")   ? Disk::kUnsyncedLost
+                                      : has(words, "wiped") ? Disk::kWiped
+                                                            : Disk::kKept);
+  if (what == "stop") cluster_->processes().stop(node);
+  if (what == "resign") cluster_->clients().control(node, "", ClientControl::HandOver{});
   if (what == "rot") {
-    const auto [storage_key, partition] = cluster_->place(words.at(2));
-    cluster_->engine(node).damage(storage::Family::kObjects,
-                                  storage::object_key(partition, storage_key));
+    const auto [storage_key, partition] = cluster_->keys().place(words.at(2));
+    cluster_->disks().engine(node).damage(storage::Family::kObjects,
+                                          storage::object_key(partition, storage_key));
   }
   if (what == "unreadable" || what == "readable") {
     storage::MemoryEngine::Faults faults;
     if (what == "unreadable") faults.get = absl::UnavailableError("read error");
-    cluster_->engine(node).set_faults(faults);
+    cluster_->disks().engine(node).set_faults(faults);
   }
-  if (what == "slow") cluster_->set_sync_time(node, 1000 * number_of(words.at(2)));
-  if (what == "backup") cluster_->backup(node);
-  if (what == "restore") cluster_->restore(node, has(words, "unseen"));
-  if (what == "swap") cluster_->swap_disks(node, node_of(words.at(2)));
+  if (what == "slow") cluster_->disks().set_sync_time(node, 1000 * number_of(words.at(2)));
+  if (what == "backup") cluster_->disks().backup(node);
+  if (what == "restore") cluster_->disks().restore(node, has(words, "unseen"));
+  if (what == "swap") cluster_->disks().swap_disks(node, node_of(words.at(2)));
   if (what != "start") return "";
-  const Cluster::Until until = has(words, "claimed")     ? Cluster::Until::kClaimed
-                               : has(words, "recovered") ? Cluster::Until::kRecovered
-                                                         : Cluster::Until::kUp;
-  if (cluster_->start(node, until)) return "";
-  return until == Cluster::Until::kUp ? "refused: the directory belongs to another node\n"
-                                      : "the process died\n";
+  const Processes::Until until = has(words, "claimed")     ? Processes::Until::kClaimed
+                                 : has(words, "recovered") ? Processes::Until::kRecovered
+                                                           : Processes::Until::kUp;
+  if (cluster_->processes().start(node, until)) return "";
+  return until == Processes::Until::kUp ? "refused: the directory belongs to another node\n"
+                                        : "the process died\n";
 }
 
 std::string Scene::command(const Words& line) {
@@ -696,15 +702,15 @@ std::string Scene::command(const Words& line) {
   else if (what == "answers")
     out = answers();
   else if (what == "narrow")
-    cluster_->set_region_bandwidth(number_of(words.at(1)));
+    cluster_->network().set_region_bandwidth(number_of(words.at(1)));
   else if (what == "across") {
-    const std::uint64_t before = std::exchange(bytes_shown_, cluster_->bytes_across());
+    const std::uint64_t before = std::exchange(bytes_shown_, cluster_->regions().bytes_across());
     out = absl::StrCat((bytes_shown_ - before) / 1000, " kB between regions\n");
   } else if (what == "run")
     cluster_->run_for(number_of(words.at(1)));
   else if (what == "warnings") {
-    for (; warnings_shown_ < cluster_->warnings().size(); ++warnings_shown_)
-      absl::StrAppend(&out, cluster_->warnings()[warnings_shown_], "\n");
+    for (; warnings_shown_ < cluster_->effects().warnings().size(); ++warnings_shown_)
+      absl::StrAppend(&out, cluster_->effects().warnings()[warnings_shown_], "\n");
   } else if (what == "crash" || what == "stop" || what == "start" || what == "backup" ||
              what == "restore" || what == "swap" || what == "rot" || what == "unreadable" ||
              what == "readable" || what == "slow" || what == "resign")

@@ -12,6 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "jepsen-style-tests/simulation/run.h"
 #include "jepsen-style-tests/simulation/sequential/run_sequential.h"
 #include "node/base/check.h"
 

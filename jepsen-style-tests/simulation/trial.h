@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "jepsen-style-tests/simulation/run.h"
+#include "jepsen-style-tests/simulation/outcome.h"
+#include "jepsen-style-tests/simulation/plan.h"
 #include "node/base/simulation.h"
 
 namespace kv::sim {

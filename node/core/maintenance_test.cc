@@ -123,25 +123,25 @@ class MaintenanceTasks : public testing::Test {
   void expect_idle_soon() {
     cluster_.run_for(90'000);
     for (std::size_t node = 0; node < cluster_.size(); ++node)
-      EXPECT_THAT(cluster_.maintenance_backlog(node),
+      EXPECT_THAT(cluster_.inspect().maintenance_backlog(node),
                   testing::AllOf(testing::SizeIs(11), testing::Each(testing::Pair(testing::_, 0))));
   }
   void run(const std::vector<std::string>& args) {
-    ASSERT_FALSE(cluster_.command_now(0, args).is_error());
+    ASSERT_FALSE(cluster_.clients().command_now(0, args).is_error());
   }
   // Either of the connected nodes may be the primary, which is the first to expire its keys.
   std::uint64_t backlog(const std::string& task) const {
     return std::max(backlog_at(0, task), backlog_at(1, task));
   }
   std::uint64_t backlog_at(std::size_t node, const std::string& task) const {
-    return cluster_.maintenance_backlog(node).at(task);
+    return cluster_.inspect().maintenance_backlog(node).at(task);
   }
 
   sim::Cluster cluster_{options()};
 };
 
 TEST_F(MaintenanceTasks, DeletesPileUpWhileAReplicaIsAway) {
-  cluster_.isolate(2);
+  cluster_.network().isolate(2);
   cluster_.run_for(5000);
   for (const char* key : {"a", "b", "c"}) run({"SET", key, "v", "PX", "100"});
   run({"SADD", "set", "1", "2", "3", "4", "5", "6", "7", "8"});
@@ -153,32 +153,32 @@ TEST_F(MaintenanceTasks, DeletesPileUpWhileAReplicaIsAway) {
   EXPECT_EQ(backlog("expired_keys"), 3U);
   EXPECT_EQ(backlog("lazy_deletes"), 1U);
   EXPECT_GT(backlog("orphan_segments"), 0U);
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   expect_idle_soon();
 }
 
 TEST_F(MaintenanceTasks, WorkPilesUpWhileTheDiskIsFull) {
-  cluster_.isolate(2);  // Nothing is pruned before the disk fills.
+  cluster_.network().isolate(2);  // Nothing is pruned before the disk fills.
   cluster_.run_for(5000);
   sim::WriteOptions with_id;
   with_id.request_id = "once";
-  cluster_.write_now(0, "k", "v", with_id);
+  cluster_.clients().write_now(0, "k", "v", with_id);
   run({"SET", "a", "v", "PX", "1000"});
   cluster_.run_for(100);
-  for (const std::size_t node : {0, 1}) cluster_.set_low_disk(node, "full", 30'000);
-  cluster_.heal_all();
+  for (const std::size_t node : {0, 1}) cluster_.nodes().set_low_disk(node, "full", 30'000);
+  cluster_.network().heal_all();
   cluster_.run_for(20'000);
   EXPECT_EQ(backlog("due_versions"), 1U);
   EXPECT_EQ(backlog("request_ids"), 1U);
-  for (const std::size_t node : {0, 1}) cluster_.set_low_disk(node, "");
+  for (const std::size_t node : {0, 1}) cluster_.nodes().set_low_disk(node, "");
   expect_idle_soon();
 }
 
 TEST_F(MaintenanceTasks, ALongLogIsPrunedInSeveralTurns) {
-  cluster_.isolate(2);
+  cluster_.network().isolate(2);
   cluster_.run_for(5000);
   for (int i = 0; i < 5000; ++i) run({"SET", absl::StrCat(i % 10), "v"});
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   // The first turn finds the entries stable, and already prunes its share of them.
   ASSERT_TRUE(cluster_.run_until(
       [&] { return backlog_at(0, "prune_log") > MaintenanceScheduler::kMinBudget; }, 30'000));

@@ -70,27 +70,27 @@ BankClients::BankClients(const Plan& plan, Cluster& cluster, Violate violate, Sa
       cluster_(cluster),
       violate_(std::move(violate)),
       say_(std::move(say)),
-      partition_(cluster.partition_of_redis("")),
+      partition_(cluster.keys().partition_of_redis("")),
       ledger_(violate_),
       replica_audits_(cluster.size()) {}
 
 // ---- The cluster --------------------------------------------------------------------------------
 
 std::size_t BankClients::primary_near(std::size_t node) const {
-  const auto found = primaries_.find(cluster_.site(node));
+  const auto found = primaries_.find(cluster_.regions().site(node));
   return found == primaries_.end() ? node : found->second;
 }
 
 Clock BankClients::all_writes() const {
   Clock writes;
   for (const NodeIndex node : cluster_.ring().replicas(partition_))
-    writes.join(cluster_.replica(node.value, partition_).clock);
+    writes.join(cluster_.inspect().replica(node.value, partition_).clock);
   return writes;
 }
 
 bool BankClients::all_replicas_have(const Clock& writes) const {
   return std::ranges::all_of(cluster_.ring().replicas(partition_), [&](NodeIndex node) {
-    return cluster_.replica(node.value, partition_).clock.covers(writes);
+    return cluster_.inspect().replica(node.value, partition_).clock.covers(writes);
   });
 }
 
@@ -98,7 +98,8 @@ void BankClients::begin_judging_if_due() {
   if (is_judging_) return;
   if (!writes_before_vote_.has_value()) {
     for (std::size_t node = 0; node < cluster_.size(); ++node)
-      if (!cluster_.is_up(node) || cluster_.shown_by(node, partition_).format() < kOrderFormat)
+      if (!cluster_.nodes().is_up(node) ||
+          cluster_.nodes().shown_by(node, partition_).format() < kOrderFormat)
         return;
     writes_before_vote_ = all_writes();
   }
@@ -237,21 +238,22 @@ void BankClients::on_objects_changed(std::size_t node) {
 std::uint64_t BankClients::send(std::size_t node, Request request, Level level,
                                 std::int64_t timeout_ms) {
   const std::string words = say_ ? absl::StrJoin(request.args, " ").substr(0, 160) : "";
-  const std::uint64_t id = cluster_.command(node, std::move(request.args), timeout_ms, level, {},
-                                            {.connection = ++sent_,
-                                             .may_be_stale = request.may_be_stale,
-                                             .durability = plan_.bank->durability});
+  const std::uint64_t id =
+      cluster_.clients().command(node, std::move(request.args), timeout_ms, level, {},
+                                 {.connection = ++sent_,
+                                  .may_be_stale = request.may_be_stale,
+                                  .durability = plan_.bank->durability});
   const bool is_local = level == Level::kOne || level == Level::kLocal;
   pending_[id] = {node,
-                  cluster_.incarnation(node),
+                  cluster_.nodes().incarnation(node),
                   {.level = level, .start_us = cluster_.now().us},
                   expects_local_service_ && is_local && !plan_.bank->is_pinned,
                   std::move(request.on_reply)};
   // A write that changes nothing waits until the earlier writes are as durable as it asks. Before the
   // vote on kOrderFormat a primary cannot ask its region to sync, and learns of that by the next probe.
-  pending_[id].may_await_probe = level == Level::kLocal &&
-                                 plan_.bank->durability == Durability::kDisk &&
-                                 cluster_.shown_by(node, partition_).format() < kOrderFormat;
+  pending_[id].may_await_probe =
+      level == Level::kLocal && plan_.bank->durability == Durability::kDisk &&
+      cluster_.nodes().shown_by(node, partition_).format() < kOrderFormat;
   if (say_)
     say_(absl::StrCat("n", node + 1, " #", id, " at ", to_string(level),
                       request.may_be_stale ? ", READONLY: " : ": ", words));
@@ -264,7 +266,7 @@ bool BankClients::on_reply(const ClientCommandReply& reply) {
   Pending& pending = found.mapped();
   Ledger::Service& service = pending.service;
   service.node = reply.at.value;
-  service.region = cluster_.site(service.node);
+  service.region = cluster_.regions().site(service.node);
   service.end_us = cluster_.now().us;
   const bool has_failed = reply.reply.is_error();
   const auto words = [&] {
@@ -287,7 +289,7 @@ bool BankClients::on_reply(const ClientCommandReply& reply) {
 bool BankClients::is_waiting(std::uint64_t id) const {
   const auto found = pending_.find(id);
   return found != pending_.end() &&
-         found->second.incarnation == cluster_.incarnation(found->second.node);
+         found->second.incarnation == cluster_.nodes().incarnation(found->second.node);
 }
 
 RedisReply BankClients::ask(std::size_t node, redis::Args args, Level level) {
@@ -321,7 +323,7 @@ void BankClients::check_histories(const OrderPromises& promises) {
   std::map<std::string, std::vector<const history::Operation*>> by_region;
   for (const history::Operation& claim : claims_)
     if (claim.outcome == history::Outcome::kOk)
-      by_region[cluster_.site(cluster_.ring().find(claim.node)->value)].push_back(&claim);
+      by_region[cluster_.regions().site(cluster_.ring().find(claim.node)->value)].push_back(&claim);
   check::Verdict of_claims;
   for (const auto& [region, claims] : by_region) check::check_claims(claims, of_claims);
   if (!of_claims.good()) violate_(Check::kGrantedOnce, check::to_text(of_claims));

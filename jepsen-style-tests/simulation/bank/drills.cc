@@ -57,14 +57,15 @@ void Drills::check_served(const std::vector<std::size_t>& nodes) {
   Count total;
   std::map<std::string, Count> regions;
   for (const NodeIndex replica : cluster_.ring().replicas(clients_.partition())) {
-    for (Count* count : {&total, &regions[cluster_.site(replica.value)]}) {
+    for (Count* count : {&total, &regions[cluster_.regions().site(replica.value)]}) {
       ++count->all;
       count->reached += static_cast<std::size_t>(std::ranges::count(nodes, replica.value));
     }
   }
   const auto& pins = cluster_.ring().topology().pins;
   for (const std::size_t node : nodes) {
-    const Count& home = regions[pins.empty() ? cluster_.site(node) : pins.begin()->second.region];
+    const Count& home =
+        regions[pins.empty() ? cluster_.regions().site(node) : pins.begin()->second.region];
     const Level level = any_write_level();
     // A majority of all replicas includes the majority of some region, which stands in unless pinned.
     const bool has_enough = level == Level::kOne     ? home.reached > 0
@@ -85,8 +86,9 @@ void Drills::run_planned() {
 }
 
 void Drills::set_cut(std::size_t side, bool is_cut) {
-  if (!is_cut) return cluster_.heal_all();
-  plan_.regions ? cluster_.isolate_region(cluster_.site(side)) : cluster_.isolate(side);
+  if (!is_cut) return cluster_.network().heal_all();
+  plan_.regions ? cluster_.network().isolate_region(cluster_.regions().site(side))
+                : cluster_.network().isolate(side);
 }
 
 void Drills::catch_up() {
@@ -139,7 +141,7 @@ void Drills::fill_disks() {
     expect_written(node.value, {"SET", spare_key(node), "x"}, Level::kAll);
   const std::size_t first = rng_.below(replicas.size());
   for (std::size_t i = 0; i < replicas.size(); ++i) {
-    cluster_.set_low_disk(replicas[(first + i) % replicas.size()].value, kLowDiskError);
+    cluster_.nodes().set_low_disk(replicas[(first + i) % replicas.size()].value, kLowDiskError);
     load_for(rng_.between(0, 200), 20);
   }
   clients_.await_answers();
@@ -148,7 +150,7 @@ void Drills::fill_disks() {
     expect_success(node, {"GET", spare_key(node)}, any_write_level());
     expect_success(node, {"DEL", spare_key(node)}, any_write_level());
   }
-  for (const NodeIndex node : replicas) cluster_.set_low_disk(node.value, "");
+  for (const NodeIndex node : replicas) cluster_.nodes().set_low_disk(node.value, "");
 }
 
 }  // namespace kv::sim

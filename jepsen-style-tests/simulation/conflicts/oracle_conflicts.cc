@@ -23,7 +23,7 @@ void Oracle::note_delta(std::size_t node, const Event& event) {
 
 void Oracle::check_taken_back(std::size_t node) {
   // A delta that could not be taken for that comes again by an exchange, which says less of it.
-  if (cluster_ == nullptr || !cluster_->engine(node).faults().get.ok()) return;
+  if (cluster_ == nullptr || !cluster_->disks().engine(node).faults().get.ok()) return;
   const std::string wrong =
       conflicts_.committed(node, cluster_->now(), [&](const std::string& key, Dot dot) {
         return mirror(node, partition_of(key)).clock.contains(dot);
@@ -47,7 +47,7 @@ void Oracle::take_conflict(std::size_t node, std::string_view key,
 void Oracle::check_conflicts() {
   note_walls();
   if (lost_something_ || lost_a_disk_) return;
-  if (cluster_->has_reformed()) return;  // notes stay behind when their partition moves
+  if (cluster_->nodes().has_reformed()) return;  // notes stay behind when their partition moves
   if (!has_true_timestamps() &&
       now_ms() + offsets_ms().second - least_wall_ms_ >= kMaxConflictAgeMs)
     return;
@@ -57,7 +57,7 @@ void Oracle::check_conflicts() {
     if (!storage::policy_of(key).is_ordered() || storage::is_strict(key)) continue;
     const Partition partition = stored->partition;
     const std::size_t first = cluster_->ring().replicas(partition).front().value;
-    if (!held.contains(partition)) held[partition] = cluster_->objects(first, partition);
+    if (!held.contains(partition)) held[partition] = cluster_->inspect().objects(first, partition);
     const auto& objects = held[partition];
     const auto left = objects.find(key);
     const std::string wrong = conflicts_.unnoted(

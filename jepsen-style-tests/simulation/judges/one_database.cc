@@ -58,23 +58,25 @@ OneDatabase::OneDatabase(const Plan& plan, Cluster& cluster, Violate violate)
 
 void OneDatabase::next_stretch() {
   std::string prefix = absl::StrCat("k", stretches_.size());
-  if (cluster_.redis_layout() != BucketLayout::kSingle) prefix = absl::StrCat("{", prefix, "}");
+  if (cluster_.options().redis_layout != BucketLayout::kSingle)
+    prefix = absl::StrCat("{", prefix, "}");
   Stretch stretch{.keys = {prefix, rng_.next(), repertoire_of(plan_.seed)},
-                  .partition = cluster_.partition_of_redis(prefix)};
+                  .partition = cluster_.keys().partition_of_redis(prefix)};
   stretch.length = 20 + rng_.below(150);
   if (cluster_.now() < partitioned_until_) stretch.judged_until = Instant{};
   stretches_.push_back(std::move(stretch));
 }
 
 bool OneDatabase::is_alive(const Connection& connection) const {
-  return cluster_.is_up(connection.node) &&
-         connection.incarnation == cluster_.incarnation(connection.node);
+  return cluster_.nodes().is_up(connection.node) &&
+         connection.incarnation == cluster_.nodes().incarnation(connection.node);
 }
 
 std::uint64_t OneDatabase::connect(std::size_t node, Level level) {
-  while (node == leaving_ || !cluster_.is_up(node)) node = (node + 1) % cluster_.size();
+  while (node == leaving_ || !cluster_.nodes().is_up(node)) node = (node + 1) % cluster_.size();
   const std::uint64_t number = connections_.size() + 1;
-  connections_[number] = {.node = node, .incarnation = cluster_.incarnation(node), .level = level};
+  connections_[number] = {
+      .node = node, .incarnation = cluster_.nodes().incarnation(node), .level = level};
   return number;
 }
 
@@ -92,13 +94,13 @@ std::uint64_t OneDatabase::connected(const Action& action, Rng& rng) {
 std::string OneDatabase::send(std::uint64_t number, std::size_t stretch,
                               std::vector<workload::Command> commands) {
   Connection& connection = connections_.at(number);
-  const bool is_sharded = cluster_.redis_layout() != BucketLayout::kSingle;
+  const bool is_sharded = cluster_.options().redis_layout != BucketLayout::kSingle;
   const workload::Command flush_partition{redis::kFlush,
                                           is_sharded ? stretches_[stretch].keys.name : ""};
   std::vector<workload::Command> sent = commands;
   for (workload::Command& command : sent)
     command = command[0] == "FLUSHDB" ? flush_partition : workload::as_sent(command);
-  const std::uint64_t id = cluster_.command(
+  const std::uint64_t id = cluster_.clients().command(
       connection.node, sent.size() == 1 ? sent[0] : redis::encode({{}, sent}), kCommandTimeoutMs,
       connection.level, connection.seen[stretches_[stretch].partition],
       {.connection = number, .is_patient = true});
@@ -191,11 +193,12 @@ void OneDatabase::await_answers() {
 bool OneDatabase::has_only_copy(std::size_t node) const {
   return std::ranges::any_of(stretches_, [&](const Stretch& stretch) {
     const Partition partition = stretch.partition;
-    if (!cluster_.is_replica(node, partition)) return false;
+    if (!cluster_.inspect().is_replica(node, partition)) return false;
     Clock elsewhere;
     for (const NodeIndex other : cluster_.ring().replicas(partition))
-      if (other.value != node) elsewhere.join(cluster_.replica(other.value, partition).clock);
-    return !elsewhere.covers(cluster_.replica(node, partition).clock);
+      if (other.value != node)
+        elsewhere.join(cluster_.inspect().replica(other.value, partition).clock);
+    return !elsewhere.covers(cluster_.inspect().replica(node, partition).clock);
   });
 }
 
@@ -249,7 +252,8 @@ void OneDatabase::on_heal() {
 
 void OneDatabase::leave(std::size_t node) {
   leaving_ = node;
-  leave_request_ = cluster_.control(node, "n", ClientControl::HandOver{}, kCommandTimeoutMs);
+  leave_request_ =
+      cluster_.clients().control(node, "n", ClientControl::HandOver{}, kCommandTimeoutMs);
 }
 
 std::optional<std::size_t> OneDatabase::take_left() {

@@ -66,11 +66,11 @@ std::string RedisClients::ask(std::size_t node, Args args, const Action& action,
   Clock after;
   bool may_be_stale = false;
   if (const auto own = own_.find(action.client); own != own_.end() && own->second.key == args[1]) {
-    after = own->second.seen[cluster_.partition_of_redis(args[1])];
+    after = own->second.seen[cluster_.keys().partition_of_redis(args[1])];
     may_be_stale = own->second.is_readonly;
   }
-  const std::uint64_t id = cluster_.command(node, args, action.amount, level, std::move(after),
-                                            {.may_be_stale = may_be_stale});
+  const std::uint64_t id = cluster_.clients().command(
+      node, args, action.amount, level, std::move(after), {.may_be_stale = may_be_stale});
   under_way_.emplace(id, Asked{std::move(args), level, cluster_.now(), action.client, amount});
   return words;
 }
@@ -159,15 +159,15 @@ std::string RedisClients::patch(const Action& action) {
 
 std::string RedisClients::use_own(const Action& action) {
   Own& own = own_[action.client];
-  if (own.key.empty() || own.incarnation != cluster_.incarnation(own.node)) {
+  if (own.key.empty() || own.incarnation != cluster_.nodes().incarnation(own.node)) {
     own = {};
     own.node = action.node;
-    own.incarnation = cluster_.incarnation(action.node);
+    own.incarnation = cluster_.nodes().incarnation(action.node);
     own.key = absl::StrCat("own", ++connections_);
     own.has_set = connections_ % 2 == 0;
     own.is_readonly = connections_ / 2 % 2 == 0;
   }
-  if (own.is_busy || !cluster_.is_up(own.node)) return "nothing";
+  if (own.is_busy || !cluster_.nodes().is_up(own.node)) return "nothing";
   own.is_busy = true;
   if (own.has_set) return use_own_set(action, own);
   const auto amount = static_cast<std::int64_t>(1 + action.value % 1000);
@@ -197,10 +197,10 @@ std::string RedisClients::answered(const ClientCommandReply& reply) {
   const Asked& asked = found.mapped();
   const std::string& key = asked.args[1];
   if (!reply.reply.is_error() && reply.wrote.counter > 0) {
-    const Partition partition = cluster_.partition_of_redis(key);
+    const Partition partition = cluster_.keys().partition_of_redis(key);
     const auto acks =
         static_cast<std::uint32_t>(needed(asked.level, cluster_.ring().replicas(partition).size()));
-    oracle_.acknowledged(cluster_.stored_by_redis(key),
+    oracle_.acknowledged(cluster_.keys().stored_by_redis(key),
                          {kv::Outcome::kApplied, absl::StatusCode::kOk, "", reply.wrote, {}, acks},
                          asked.level, Durability::kOs);
   }
@@ -223,7 +223,7 @@ void RedisClients::answered_own(const Asked& asked, const ClientCommandReply& re
   if (own.key != asked.args[1]) return;  // of an earlier connection
   own.is_busy = false;
   if (reply.is_elsewhere && reply.wrote.counter > 0)
-    own.seen[cluster_.partition_of_redis(own.key)].add_run(
+    own.seen[cluster_.keys().partition_of_redis(own.key)].add_run(
         {reply.wrote.actor, 1, reply.wrote.counter});
   if (is_refused(reply.reply)) return;
   if (reply.reply.is_error()) {
@@ -322,10 +322,11 @@ void RedisClients::answered_gather(const Asked& asked, const RedisReply& reply) 
 RedisReply RedisClients::read_everywhere(const Args& args) {
   std::optional<RedisReply> first;
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
-    if (!cluster_.is_member(node)) continue;
+    if (!cluster_.nodes().is_member(node)) continue;
     const auto read_replica = [&] {
-      const auto id = cluster_.command(node, args, 1000, Level::kOne, {}, {.may_be_stale = true});
-      return cluster_.answer_now(id).reply;
+      const auto id =
+          cluster_.clients().command(node, args, 1000, Level::kOne, {}, {.may_be_stale = true});
+      return cluster_.clients().answer_now(id).reply;
     };
     RedisReply reply = read_replica();
     for (std::int64_t ms = 0; reply.is_error() && ms < kAnswerWithinMs; ms += kAskAgainMs) {
@@ -374,8 +375,9 @@ void RedisClients::check_gathered(const std::string& key, const std::vector<std:
 
 std::string RedisClients::find_orphan() const {
   for (const std::string& key : patched_)
-    for (const NodeIndex node : cluster_.ring().replicas(cluster_.partition_of_redis(key))) {
-      auto objects = cluster_.objects(node.value, cluster_.partition_of_redis(key));
+    for (const NodeIndex node : cluster_.ring().replicas(cluster_.keys().partition_of_redis(key))) {
+      auto objects =
+          cluster_.inspect().objects(node.value, cluster_.keys().partition_of_redis(key));
       for (const auto& [leaf, versions] : objects) {
         if (!layout::is_segment(leaf) || versions.empty()) continue;
         const Dot base =
@@ -397,7 +399,7 @@ void RedisClients::check_at_end(bool lost_something) {
   if (std::string orphan = find_orphan(); !orphan.empty())
     violate_(Check::kAtRest, std::move(orphan));
   if (!patched_.empty())  // what waited for its time may have been deleted meanwhile
-    cluster_.run_until([this] { return cluster_.is_quiet(); }, kOrphansGoWithinMs);
+    cluster_.run_until([this] { return cluster_.inspect().is_quiet(); }, kOrphansGoWithinMs);
   for (const std::string& key : patched_) check_unmixed(key, read_everywhere({"GET", key}));
   if (!lost_something && !stale_.empty()) violate_(Check::kCommandSees, stale_.front());
   for (const auto& [key, sum] : sums_)

@@ -66,7 +66,7 @@ RegionClients::RegionClients(const Plan& plan, Cluster& cluster, Violate violate
     : plan_(plan),
       cluster_(cluster),
       violate_(std::move(violate)),
-      partition_(cluster.partition_of_redis("")),
+      partition_(cluster.keys().partition_of_redis("")),
       world_{plan.cluster.region_delay_us, 1000 * plan.clocks_apart_ms} {
   world_.longest_ttl_wins = plan.cluster.voted_format >= kMergeFormat;
   applications_.emplace(Use::kRateLimiter, kRateLimiter);
@@ -75,7 +75,8 @@ RegionClients::RegionClients(const Plan& plan, Cluster& cluster, Violate violate
   applications_.emplace(Use::kRecentEntries, kRecentEntries);
   std::map<std::string, std::size_t> numbers;
   for (std::size_t node = 0; node < cluster.size(); ++node) {
-    region_of_.push_back(numbers.try_emplace(cluster.site(node), numbers.size()).first->second);
+    region_of_.push_back(
+        numbers.try_emplace(cluster.regions().site(node), numbers.size()).first->second);
     regions_.resize(numbers.size());
     regions_[region_of_.back()].nodes.push_back(node);
   }
@@ -85,7 +86,7 @@ RegionClients::RegionClients(const Plan& plan, Cluster& cluster, Violate violate
 
 RegionClients::Writes RegionClients::writes_at(std::size_t node) const {
   Writes writes;
-  const Clock clock = cluster_.replica(node, partition_).clock;
+  const Clock clock = cluster_.inspect().replica(node, partition_).clock;
   for (const Clock::Run& run : clock.runs())
     if (run.first == 1) writes[run.actor.id] = run.last;
   return writes;
@@ -99,8 +100,8 @@ std::uint64_t RegionClients::send(std::size_t node, Request request) {
                        .is_final = is_final_,
                        .effects = std::move(request.effects)});
   const std::uint64_t id =
-      cluster_.command(node, std::move(request.args), kRegionTimeoutMs, Level::kOne, {},
-                       {.connection = commands_.size(), .is_patient = true});
+      cluster_.clients().command(node, std::move(request.args), kRegionTimeoutMs, Level::kOne, {},
+                                 {.connection = commands_.size(), .is_patient = true});
   UnderWay& sent = under_way_[id] = {commands_.size() - 1, node,          std::move(request), {},
                                      region.seen,          region.crashes};
   for (const std::size_t each : region.nodes) sent.had[each] = writes_at(each);
@@ -274,9 +275,9 @@ Request RegionClients::follow(std::size_t number, std::uint64_t count) {
 
 void RegionClients::block(std::size_t node) {
   storage::Bucket database{PolicyKind::kRedis, "redis0"};
-  database.layout = cluster_.redis_layout();
+  database.layout = cluster_.options().redis_layout;
   const ClientControl::AwaitKey wait{database, "events", true};
-  waits_[cluster_.control(node, "events", wait, kBlockMs)] = {node, now_us()};
+  waits_[cluster_.clients().control(node, "events", wait, kBlockMs)] = {node, now_us()};
 }
 
 // ---- What they are told -------------------------------------------------------------------------
@@ -381,7 +382,8 @@ void RegionClients::before_fault(const Action& fault) {
     region.seen.clear();
     Crash& crash = crashes_.emplace_back(Crash{fault.node, now_us()});
     for (const std::size_t node : region.nodes)
-      if (node != fault.node && cluster_.is_up(node)) join_writes(crash.left, writes_at(node));
+      if (node != fault.node && cluster_.nodes().is_up(node))
+        join_writes(crash.left, writes_at(node));
     std::erase_if(under_way_, [&](const auto& each) {
       if (each.second.node != fault.node) return false;
       commands_[each.second.command].end_us = now_us() + kInFlightUs;

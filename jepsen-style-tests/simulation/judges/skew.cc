@@ -13,7 +13,7 @@ SkewModel::SkewModel(const Cluster& cluster, std::int64_t limit_ms)
 }
 
 std::int64_t SkewModel::ahead_ms(std::size_t node) const {
-  return cluster_.wall(node).ms - cluster_.now().us / 1000;
+  return cluster_.clocks().wall(node).ms - cluster_.now().us / 1000;
 }
 
 void SkewModel::note_walls() {
@@ -36,12 +36,12 @@ bool SkewModel::may_be_off(std::size_t node) {
 }
 
 bool SkewModel::could_know(std::size_t node, const Ears& ears) const {
-  const std::int64_t own_low_us = cluster_.wall(node).ms * 1000 - cluster_.now().us;
+  const std::int64_t own_low_us = cluster_.clocks().wall(node).ms * 1000 - cluster_.now().us;
   const std::int64_t own_high_us = own_low_us + 999;
   std::size_t ahead = 0;
   std::size_t behind = 0;
   for (const auto& [peer, wall] : ears.heard) {
-    const std::int64_t low_us = cluster_.wall(peer).ms * 1000 - cluster_.now().us;
+    const std::int64_t low_us = cluster_.clocks().wall(peer).ms * 1000 - cluster_.now().us;
     const bool known = wall.low_us <= low_us + 999 && low_us <= wall.high_us;
     ahead += known && wall.low_us - own_high_us > limit_us_ ? 1U : 0U;
     behind += known && own_low_us - wall.high_us > limit_us_ ? 1U : 0U;
@@ -63,9 +63,9 @@ void SkewModel::on_event(std::size_t node, std::size_t shard, const Event& event
   wall_before_event_ = stepping_wall();
   if (!std::holds_alternative<WallHeard>(event) && !std::holds_alternative<PeerDown>(event)) return;
   Ears& ears = ears_[stepping_];
-  if (ears.incarnation != cluster_.incarnation(node)) {
+  if (ears.incarnation != cluster_.nodes().incarnation(node)) {
     ears = Ears{};
-    ears.incarnation = cluster_.incarnation(node);
+    ears.incarnation = cluster_.nodes().incarnation(node);
   }
   if (const auto* heard = std::get_if<WallHeard>(&event)) {
     ears.heard.insert_or_assign(heard->peer.value, heard->wall);
@@ -80,7 +80,8 @@ void SkewModel::on_event(std::size_t node, std::size_t shard, const Event& event
 std::string SkewModel::why_not_to_write() const {
   const auto& [node, shard] = stepping_;
   const auto found = ears_.find(stepping_);
-  if (found == ears_.end() || found->second.incarnation != cluster_.incarnation(node)) return "";
+  if (found == ears_.end() || found->second.incarnation != cluster_.nodes().incarnation(node))
+    return "";
   const Ears& ears = found->second;
   const std::string name = absl::StrCat("n", node + 1);
   if (could_know(node, ears))
@@ -89,7 +90,7 @@ std::string SkewModel::why_not_to_write() const {
                         limit_us_ / 1000, " ms");
   const bool untouched = ears.condemned_at_ms == ahead_ms(node);
   // Of two members none can tell, and the judgement of others is void.
-  const bool may_be_acquitted = cluster_.has_reformed();
+  const bool may_be_acquitted = cluster_.nodes().has_reformed();
   if (ears.condemned && untouched && ears.heard.size() < 2 && !may_be_acquitted)
     return absl::StrCat(name, " knew that its clock is off before it lost its peers");
   return "";

@@ -55,7 +55,7 @@ class SkewModel {
   bool could_know(std::size_t node, const Ears& ears) const;
   void judge(std::size_t node, Ears& ears);
   WallMs stepping_wall() const {
-    return cluster_.time_at(stepping_.first, stepping_.second).now.wall;
+    return cluster_.nodes().time_at(stepping_.first, stepping_.second).now.wall;
   }
 
   const Cluster& cluster_;

@@ -39,7 +39,8 @@ std::int64_t most_early_ms(const Plan& plan, const Cluster& cluster) {
     wrong_ms.at(action.node) = std::max(wrong_ms.at(action.node), ms);
   }
   std::sort(wrong_ms.rbegin(), wrong_ms.rend());
-  const std::size_t replicas = cluster.ring().replicas(cluster.partition_of(strict_name(0))).size();
+  const std::size_t replicas =
+      cluster.ring().replicas(cluster.keys().partition_of(strict_name(0))).size();
   return 2 * wrong_ms.at((replicas - 1) / 2);
 }
 
@@ -124,13 +125,14 @@ void StrictClients::send(std::size_t node, std::size_t place) {
   const std::int64_t timeout_ms = asked.options.timeout_ms;
   std::uint64_t id = 0;
   if (asked.is_command)
-    id =
-        cluster_.strict_command(node, as_command(operation, key, asked.options.ttl_ms), timeout_ms);
+    id = cluster_.clients().strict_command(node, as_command(operation, key, asked.options.ttl_ms),
+                                           timeout_ms);
   else if (operation.kind == StrictKind::kGet)
-    id = cluster_.read(node, key, Level::kQuorum, timeout_ms);
+    id = cluster_.clients().read(node, key, Level::kQuorum, timeout_ms);
   else
-    id = cluster_.write(node, key, asked.options.adds ? "1" : operation.value, asked.options);
-  under_way_.emplace(id, Sent{place, node, cluster_.incarnation(node)});
+    id = cluster_.clients().write(node, key, asked.options.adds ? "1" : operation.value,
+                                  asked.options);
+  under_way_.emplace(id, Sent{place, node, cluster_.nodes().incarnation(node)});
   ++asked.open;
   if (operation.outcome != StrictEnd::kOk) asked.operation.outcome = StrictEnd::kUnknown;
 }
@@ -191,8 +193,10 @@ std::string StrictClients::answered(const ClientReply& reply) {
 
 bool StrictClients::may_lose_disk(std::size_t node) {
   std::erase_if(forgetful_, [&](std::size_t other) {
-    return cluster_.is_up(other) && cluster_.version(other) == cluster_.ring().version() &&
-           cluster_.status(other).strict_waiting == 0 && cluster_.engine(other).unsynced() == 0;
+    return cluster_.nodes().is_up(other) &&
+           cluster_.nodes().version(other) == cluster_.ring().version() &&
+           cluster_.inspect().status(other).strict_waiting == 0 &&
+           cluster_.disks().engine(other).unsynced() == 0;
   });
   return plan_.cluster.n > 1 && forgetful_.size() == forgetful_.count(node);
 }
@@ -219,12 +223,12 @@ bool StrictClients::is_served(std::uint32_t key, std::size_t node, Kind kind) {
 void StrictClients::check_served(std::uint32_t nodes) {
   for (std::uint32_t key = 0; key < plan_.strict_keys; ++key) {
     const std::vector<NodeIndex> replicas =
-        cluster_.ring().replicas(cluster_.partition_of(strict_name(key)));
+        cluster_.ring().replicas(cluster_.keys().partition_of(strict_name(key)));
     const auto able = [&] {
       std::vector<NodeIndex> left = replicas;
       std::erase_if(left, [&](NodeIndex node) {
-        return (nodes >> node.value & 1U) == 0 || cluster_.is_skewed(node.value) ||
-               cluster_.status(node.value).strict_waiting > 0;
+        return (nodes >> node.value & 1U) == 0 || cluster_.inspect().is_skewed(node.value) ||
+               cluster_.inspect().status(node.value).strict_waiting > 0;
       });
       return 2 * left.size() > replicas.size() ? left : std::vector<NodeIndex>{};
     };
@@ -251,7 +255,7 @@ void StrictClients::check_fences(const std::vector<Operation>& all) {
 
 void StrictClients::check_at_end() {
   for (const auto& [id, sent] : under_way_)
-    if (sent.incarnation == cluster_.incarnation(sent.node))
+    if (sent.incarnation == cluster_.nodes().incarnation(sent.node))
       violate_(Check::kAnswered,
                absl::StrCat("never answered: ", check::in_words(asked_[sent.asked].operation)));
   for (std::uint32_t key = 0; key < plan_.strict_keys; ++key) {

@@ -17,7 +17,8 @@ TrueTime::TrueTime(const Cluster& cluster, std::size_t wrong_node, std::int64_t 
 
 std::size_t TrueTime::clocks_heard(std::size_t node) const {
   const Listener& listener = listeners_[node];
-  if (listener.incarnation != cluster_.incarnation(node) || listener.heard.empty()) return 0;
+  if (listener.incarnation != cluster_.nodes().incarnation(node) || listener.heard.empty())
+    return 0;
   return std::ranges::min_element(listener.heard, {}, &std::set<NodeIndex>::size)->size();
 }
 
@@ -29,9 +30,9 @@ std::int64_t TrueTime::tolerance_ms() const {
 void TrueTime::on_event(std::size_t node, std::size_t shard, const Event& event) {
   stepping_ = {node, shard};
   Listener& listener = listeners_[node];
-  if (listener.incarnation != cluster_.incarnation(node) || listener.heard.empty()) {
-    const std::vector<std::set<NodeIndex>> nobody(cluster_.shards(node));
-    listener = {cluster_.incarnation(node), nobody, nobody};
+  if (listener.incarnation != cluster_.nodes().incarnation(node) || listener.heard.empty()) {
+    const std::vector<std::set<NodeIndex>> nobody(cluster_.nodes().shards(node));
+    listener = {cluster_.nodes().incarnation(node), nobody, nobody};
   }
   if (const auto* heard = std::get_if<WallHeard>(&event)) {
     listener.heard[shard].insert(heard->peer);
@@ -43,11 +44,11 @@ void TrueTime::on_event(std::size_t node, std::size_t shard, const Event& event)
   }
   was_wrong_clock_used_ |=
       node == wrong_node_ && !knows_time(node) &&
-      std::abs(cluster_.wall(node).ms - cluster_.true_wall().ms) > tolerance_ms();
+      std::abs(cluster_.clocks().wall(node).ms - cluster_.clocks().true_wall().ms) > tolerance_ms();
 }
 
 void TrueTime::sent(const std::string& value, std::int64_t ttl_ms) {
-  puts_.try_emplace(value, Put{ttl_ms, cluster_.true_wall(), {}});
+  puts_.try_emplace(value, Put{ttl_ms, cluster_.clocks().true_wall(), {}});
 }
 
 void TrueTime::issued(const Version& version) {
@@ -59,7 +60,7 @@ void TrueTime::issued(const Version& version) {
   if (is_blind(node) && listeners_[node].connected[shard].empty()) return;
   const std::int64_t ttl_ms = put->second.ttl_ms;
   const std::int64_t early_ms = put->second.first_sent.ms + ttl_ms - version.expires.ms;
-  const std::int64_t late_ms = version.expires.ms - cluster_.true_wall().ms - ttl_ms;
+  const std::int64_t late_ms = version.expires.ms - cluster_.clocks().true_wall().ms - ttl_ms;
   if (early_ms > tolerance_ms())
     violate_(Check::kTrueTime, absl::StrCat(what, " to expire ", early_ms, " ms too early"));
   if (!knows_time(node)) return;
@@ -71,13 +72,13 @@ void TrueTime::issued(const Version& version) {
 
 void TrueTime::check_nodes() const {
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
-    if (!cluster_.is_up(node) || is_blind(node)) continue;
-    const WallMs time = cluster_.time_at(node).earliest();
+    if (!cluster_.nodes().is_up(node) || is_blind(node)) continue;
+    const WallMs time = cluster_.nodes().time_at(node).earliest();
     if (time > latest() || (knows_time(node) && time < earliest()))
       violate_(Check::kTrueTime,
                absl::StrCat("n", node + 1, " has heard ", clocks_heard(node),
                             " clocks, and expires values by a time that is off by ",
-                            time.ms - cluster_.true_wall().ms, " ms"));
+                            time.ms - cluster_.clocks().true_wall().ms, " ms"));
   }
 }
 

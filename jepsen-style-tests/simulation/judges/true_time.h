@@ -36,8 +36,8 @@ class TrueTime {
   // True if the wrong clock has ever been in use, so that stored timestamps may be wrong.
   bool was_wrong_clock_used() const { return was_wrong_clock_used_; }
   // The bounds of the time that a node may act on if it knows the time.
-  WallMs earliest() const { return WallMs{cluster_.true_wall().ms - tolerance_ms()}; }
-  WallMs latest() const { return WallMs{cluster_.true_wall().ms + tolerance_ms()}; }
+  WallMs earliest() const { return WallMs{cluster_.clocks().true_wall().ms - tolerance_ms()}; }
+  WallMs latest() const { return WallMs{cluster_.clocks().true_wall().ms + tolerance_ms()}; }
 
  private:
   struct Listener {  // One run of a node's process.

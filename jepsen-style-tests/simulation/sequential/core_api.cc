@@ -48,7 +48,7 @@ sequential::Address address_of(const ReadItem& item, const Operation& operation)
 Answer CoreApi::send(const Operation& operation, std::int64_t timeout_ms, bool is_lost) {
   timeout_ms_ = timeout_ms;
   if (std::exchange(number_, operation.number) != operation.number)
-    first_sent_ = cluster_.wall(operation.node);
+    first_sent_ = cluster_.clocks().wall(operation.node);
   const Session before = session_;
   const Instant sent = cluster_.now();
   Answer answer = execute(operation);
@@ -70,8 +70,8 @@ Answer CoreApi::execute(const Operation& operation) {
 Answer CoreApi::get(const Operation& operation) {
   const Place place = place_of(operation);
   const std::optional<Clock> needs = needs_for(operation, place.partition);
-  const ClientReadReply& reply =
-      await_read(cluster_.read(operation.node, place, core_level(operation), timeout_ms_, needs));
+  const ClientReadReply& reply = await_read(
+      cluster_.clients().read(operation.node, place, core_level(operation), timeout_ms_, needs));
   if (reply.code != absl::StatusCode::kOk) return status_of(reply);
   if (operation.in_session) note_read(place.partition, reply);
   const ReadItem& item = reply.items.at(0);
@@ -105,14 +105,14 @@ Answer CoreApi::write(const Operation& operation, std::optional<std::string> sen
         operation.is_ttl_absolute ? first_sent_.ms + operation.ttl_ms : operation.kept_expiry_ms;
     if (options.expires_ms != 0)
       options.ttl_ms =
-          std::max<std::int64_t>(options.expires_ms - cluster_.wall(operation.node).ms, 1);
+          std::max<std::int64_t>(options.expires_ms - cluster_.clocks().wall(operation.node).ms, 1);
   }
 
-  const std::uint64_t id = cluster_.write(operation.node, place, value, options);
-  const bool is_answered = cluster_.run_until([&] { return cluster_.write_result(id) != nullptr; },
-                                              timeout_ms_ + kLateAnswerMs);
+  const std::uint64_t id = cluster_.clients().write(operation.node, place, value, options);
+  const bool is_answered = cluster_.run_until(
+      [&] { return cluster_.clients().write_result(id) != nullptr; }, timeout_ms_ + kLateAnswerMs);
   KV_CHECK(is_answered, "a write is answered by its deadline");
-  const WriteResult& result = *cluster_.write_result(id);
+  const WriteResult& result = *cluster_.clients().write_result(id);
   if (operation.in_session && !is_strict)
     session_ = decode_session(session_after_write(session_, place.partition, result)).value();
 
@@ -151,7 +151,7 @@ Answer CoreApi::read_rows(const Operation& operation) {
     ClientScan scan{
         0, partition, range.from, range.end, kItems, kBytes, core_level(operation), deadline};
     scan.session = needs_for(operation, partition);
-    ids[partition] = cluster_.scan(operation.node, std::move(scan));
+    ids[partition] = cluster_.clients().scan(operation.node, std::move(scan));
   };
   if (operation.verb == Verb::kScan) {
     for (std::uint32_t partition = 0; partition < cluster_.ring().partitions(); ++partition)
@@ -159,7 +159,7 @@ Answer CoreApi::read_rows(const Operation& operation) {
           scan_range(bucket, address.key, "", operation.prefix));
   } else {
     const storage::KeyRange range = checked_leaves(bucket, address.key, address.path).value();
-    ask(cluster_.home_of(range.from), range);
+    ask(cluster_.keys().home_of(range.from), range);
   }
   std::vector<ClientReadReply> chunks;
   for (const auto& [partition, id] : ids) {
@@ -204,14 +204,14 @@ Place CoreApi::place_of(const Operation& operation) const {
   const std::string key = operation.bucket.holds_collections()
                               ? checked_leaf(bucket, address.key, leaf).value()
                               : checked_key(bucket, address.key).value();
-  return {key, cluster_.home_of(key)};
+  return {key, cluster_.keys().home_of(key)};
 }
 
 const ClientReadReply& CoreApi::await_read(std::uint64_t id) {
-  const bool is_answered = cluster_.run_until([&] { return cluster_.read_reply(id) != nullptr; },
-                                              timeout_ms_ + kLateAnswerMs);
+  const bool is_answered = cluster_.run_until(
+      [&] { return cluster_.clients().read_reply(id) != nullptr; }, timeout_ms_ + kLateAnswerMs);
   KV_CHECK(is_answered, "a read is answered by its deadline");
-  return *cluster_.read_reply(id);
+  return *cluster_.clients().read_reply(id);
 }
 
 }  // namespace kv::sim

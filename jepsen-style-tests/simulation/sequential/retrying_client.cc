@@ -90,7 +90,7 @@ Answer RetryingClient::retry(Operation operation, const Answer& first) {
       must_wait = true;
     } else if (!stall_->is_down && one_in(3)) {
       cluster_.run_for(kSyncedAfterMs);
-      cluster_.crash(stall_->node, Disk::kUnsyncedLost);
+      cluster_.processes().crash(stall_->node, Disk::kUnsyncedLost);
       stall_->is_down = true;
     }
   }
@@ -128,24 +128,24 @@ std::size_t RetryingClient::any_serving_node() {
 
 void RetryingClient::stall_links() {
   for (std::size_t other = 0; other < cluster_.size(); ++other) {
-    cluster_.clog(other, stall_->node);
-    if (!stall_->is_one_way) cluster_.clog(stall_->node, other);
+    cluster_.network().clog(other, stall_->node);
+    if (!stall_->is_one_way) cluster_.network().clog(stall_->node, other);
   }
 }
 
 void RetryingClient::hold_writes() {
   for (std::size_t other = 0; other < cluster_.size(); ++other)
-    cluster_.hold(stall_->node, other, [](const Message& message) {
+    cluster_.network().hold(stall_->node, other, [](const Message& message) {
       return is_push(message) || is_anti_entropy(message);
     });
 }
 
 void RetryingClient::end_stall() {
   for (std::size_t other = 0; other < cluster_.size(); ++other) {
-    cluster_.unclog(other, stall_->node);
-    cluster_.unclog(stall_->node, other);
+    cluster_.network().unclog(other, stall_->node);
+    cluster_.network().unclog(stall_->node, other);
   }
-  if (stall_->is_down) cluster_.start(stall_->node);
+  if (stall_->is_down) cluster_.processes().start(stall_->node);
   stall_.reset();
 }
 
@@ -155,7 +155,7 @@ void RetryingClient::await_agreement() {
   constexpr std::int64_t kLongestMs = 60'000;
   for (std::int64_t waited_ms = 0; waited_ms < kLongestMs; waited_ms += kStepMs) {
     cluster_.run_for(kStepMs);
-    if (cluster_.clocks_are_equal()) return;
+    if (cluster_.inspect().clocks_are_equal()) return;
   }
 }
 

@@ -15,7 +15,7 @@ std::int64_t set_unequal_delays(Cluster& cluster, Rng& rng) {
     for (std::size_t to = 0; to < cluster.size(); ++to) {
       if (from != far && to != far && rng.below(4) != 0) continue;
       const std::int64_t us = rng.between(1'000, 1'000 * longest_ms);
-      cluster.set_link_faults(from, to, {.min_delay_us = us / 2, .max_delay_us = us});
+      cluster.network().set_link_faults(from, to, {.min_delay_us = us / 2, .max_delay_us = us});
     }
   }
   return longest_ms;
@@ -55,7 +55,7 @@ Outcome play_sequential(const Plan& plan, bool with_transcript) {
   Rng rng = stream(plan.seed, "delays");
   const std::int64_t delay_ms = set_unequal_delays(cluster, rng);
   for (std::size_t node = 0; node < cluster.size(); ++node)
-    cluster.set_wall_offset(node, rng.between(0, plan.clocks_apart_ms));
+    cluster.clocks().set_wall_offset(node, rng.between(0, plan.clocks_apart_ms));
   cluster.run_for(3'000);  // the nodes connect and bootstrap
 
   Outcome outcome;
@@ -79,7 +79,7 @@ Outcome play_sequential(const Plan& plan, bool with_transcript) {
   if (!report.violation.empty())
     outcome.violations.add(Check::kSequential, cluster.now().us / 1000, report.violation);
   if (with_transcript) outcome.transcript = std::move(report.transcript);
-  outcome.trace = cluster.trace();
+  outcome.trace = cluster.queue().trace();
   outcome.simulated_us = cluster.now().us;
   return outcome;
 }

@@ -2,7 +2,8 @@
 // fails. Only its answers are judged, by the model of a plain server in checkers/sequential.
 #pragma once
 
-#include "jepsen-style-tests/simulation/run.h"
+#include "jepsen-style-tests/simulation/outcome.h"
+#include "jepsen-style-tests/simulation/plan.h"
 
 namespace kv::sim {
 

@@ -44,12 +44,13 @@ void ClusterWatcher::begin_anew() {
 
 // Null while the node is down.
 std::shared_ptr<ClusterWatcher::Source> ClusterWatcher::source_at(std::size_t node) {
-  if (!cluster_.is_up(node)) return nullptr;
+  if (!cluster_.nodes().is_up(node)) return nullptr;
   std::shared_ptr<Source>& source = sources_[node];
-  if (source == nullptr || source->incarnation != cluster_.incarnation(node))
-    source = std::make_shared<Source>(Source{
-        cluster_.incarnation(node), Feed(cluster_.engine(node), cluster_.ring().catalog(), limits_),
-        Checkpoints(cluster_.engine(node))});
+  if (source == nullptr || source->incarnation != cluster_.nodes().incarnation(node))
+    source = std::make_shared<Source>(
+        Source{cluster_.nodes().incarnation(node),
+               Feed(cluster_.disks().engine(node), cluster_.ring().catalog(), limits_),
+               Checkpoints(cluster_.disks().engine(node))});
   return source;
 }
 
@@ -61,16 +62,16 @@ std::vector<Partition> ClusterWatcher::partitions() const {
 
 ClusterWatcher::Model ClusterWatcher::state_of(std::size_t node, Partition partition) const {
   Model state;
-  for (auto& [key, versions] : cluster_.objects(node, partition))
+  for (auto& [key, versions] : cluster_.inspect().objects(node, partition))
     state[key] = dots_with_values(storage::policy_of(key).shown(
-        without_expired(std::move(versions), cluster_.time_at(node).earliest())));
+        without_expired(std::move(versions), cluster_.nodes().time_at(node).earliest())));
   return state;
 }
 
 void ClusterWatcher::take_checkpoints() {
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     if (const auto source = source_at(node))
-      source->checkpoints.take([&] { return cluster_.time_at(node); }, true);
+      source->checkpoints.take([&] { return cluster_.nodes().time_at(node); }, true);
 }
 
 void ClusterWatcher::wander() {
@@ -80,11 +81,12 @@ void ClusterWatcher::wander() {
     away_for_ = rng_.below(100);
     return move_to(rng_.below(cluster_.size()), {node_});
   }
-  if (rng_.below(8) == 0 || !cluster_.is_up(node_)) {
+  if (rng_.below(8) == 0 || !cluster_.nodes().is_up(node_)) {
     const std::size_t node = rng_.below(cluster_.size());
     move_to(node, {rng_.below(cluster_.size())});
   }
-  for (std::size_t left = rng_.below(4); left > 0 && cluster_.is_up(node_); --left) step(true);
+  for (std::size_t left = rng_.below(4); left > 0 && cluster_.nodes().is_up(node_); --left)
+    step(true);
 }
 
 ClusterWatcher::Report ClusterWatcher::catch_up() {
@@ -105,7 +107,7 @@ bool ClusterWatcher::step(bool with_faults) {
   }
   std::set<NodeIndex> up{index_of(node_)};
   for (std::size_t node = 0; node < cluster_.size(); ++node)
-    if (cluster_.is_up(node) && !unreachable_.contains(node)) up.insert(index_of(node));
+    if (cluster_.nodes().is_up(node) && !unreachable_.contains(node)) up.insert(index_of(node));
   auto asks = watch_->plan({cluster_.ring(), index_of(node_), up, now()});
   if (!asks.ok()) {
     report_.error = asks.status();
@@ -121,7 +123,7 @@ bool ClusterWatcher::step(bool with_faults) {
   const bool leaves_midway = with_faults && page.states.size() > 1 && rng_.below(20) == 0;
   if (leaves_midway) page.states.resize(rng_.below(page.states.size() + 1));
   for (const KeyState& state : page.states) {
-    model_[cluster_.home_of(state.key)][state.key] = dots_with_values(state.shown);
+    model_[cluster_.keys().home_of(state.key)][state.key] = dots_with_values(state.shown);
     if (!with_faults) report_.events.push_back(in_words(state));
   }
   token_ = std::move(leaves_midway ? page.token_within : page.token);
@@ -137,7 +139,7 @@ void ClusterWatcher::send(ClusterWatch::Ask ask) {
   const auto source = source_at(node);
   reads_.push_back({ask.id, node, source,
                     ChangeRead(source->feed, source->checkpoints, std::move(ask.request),
-                               cluster_.time_at(node).earliest())});
+                               cluster_.nodes().time_at(node).earliest())});
 }
 
 // True: some read was not at the end of its log.
@@ -148,10 +150,10 @@ bool ClusterWatcher::answer(bool with_faults) {
     if (one.source == source_at(one.node) && !(with_faults && rng_.below(30) == 0)) {
       one.source->feed.advance().IgnoreError();
       const std::size_t max_bytes = with_faults && rng_.below(8) == 0 ? rng_.below(200) : SIZE_MAX;
-      goes_on |= one.read.look(cluster_.time_at(one.node).earliest(), max_bytes) !=
+      goes_on |= one.read.look(cluster_.nodes().time_at(one.node).earliest(), max_bytes) !=
                  ChangeRead::Progress::kAtEnd;
       if (with_faults && rng_.below(4) == 0) return false;
-      reply = one.read.finish(cluster_.time_at(one.node).earliest());
+      reply = one.read.finish(cluster_.nodes().time_at(one.node).earliest());
     }
     watch_->handle_reply(one.ask, std::move(reply), now());
     return true;
@@ -164,9 +166,10 @@ std::string ClusterWatcher::difference() const {
   if (token_.empty()) return absl::StrCat("has not begun: ", report_.error.message());
   for (auto [partition, model] : model_) {
     const std::vector<NodeIndex>& replicas = cluster_.ring().replicas(partition);
-    const std::size_t node =
-        std::ranges::find_if(replicas, [&](NodeIndex n) { return cluster_.is_up(n.value); })->value;
-    const WallMs wall = cluster_.time_at(node).earliest();
+    const std::size_t node = std::ranges::find_if(replicas, [&](NodeIndex n) {
+                               return cluster_.nodes().is_up(n.value);
+                             })->value;
+    const WallMs wall = cluster_.nodes().time_at(node).earliest();
     const auto has_just_expired = [&](const Version& version) {
       return is_expired(version, wall) && drop_time(version)->ms + kExpiryWithinMs > wall.ms;
     };
@@ -174,7 +177,8 @@ std::string ClusterWatcher::difference() const {
     for (const auto& [key, dots] : model) held.try_emplace(key);
     for (const auto& [key, dots] : held)
       if (model[key] != dots &&
-          std::ranges::none_of(cluster_.object(node, {key, partition}).versions, has_just_expired))
+          std::ranges::none_of(cluster_.inspect().object(node, {key, partition}).versions,
+                               has_just_expired))
         return absl::StrCat("was last shown ", model[key].size(), " versions of ",
                             absl::CEscape(key), "; n", node + 1, " shows ", dots.size(), " others");
   }

@@ -64,7 +64,8 @@ void Watchers::on_commit(
         is_redis_key(std::string_view(key.second).substr(hidden.size()))) {
       const Partition partition = partition_at_start(key.second);
       const std::string name(std::string_view(key.second).substr(hidden.size()));
-      for (const Dot dot : dots_of_full_snapshot(cluster_.replica(node, partition), *value))
+      for (const Dot dot :
+           dots_of_full_snapshot(cluster_.inspect().replica(node, partition), *value))
         if (!was_known(partition, dot)) dots[{partition, name}].add(dot);
     }
     // A deferrable dot is announced with its version, whether or not it gets a log entry later.
@@ -115,16 +116,16 @@ void Watchers::look_now_and_then() {
   follow_cluster();
   const std::size_t node = rng_.below(watchers_.size());
   const bool leave_midway = rng_.below(4) == 0;
-  if (cluster_.is_up(node) && rng_.below(3) == 0) look(node, leave_midway);
+  if (cluster_.nodes().is_up(node) && rng_.below(3) == 0) look(node, leave_midway);
 }
 
 void Watchers::look(std::size_t node, bool leave_midway) {
   Watcher& watcher = watchers_[node];
-  if (watcher.feed == nullptr || watcher.incarnation != cluster_.incarnation(node)) {
+  if (watcher.feed == nullptr || watcher.incarnation != cluster_.nodes().incarnation(node)) {
     watcher.watch.reset();
     watcher.feed =
-        std::make_unique<Feed>(cluster_.engine(node), cluster_.ring().catalog(), limits_);
-    watcher.incarnation = cluster_.incarnation(node);
+        std::make_unique<Feed>(cluster_.disks().engine(node), cluster_.ring().catalog(), limits_);
+    watcher.incarnation = cluster_.nodes().incarnation(node);
   }
   if (!watcher.watch.has_value() && !open(node)) return;
   const std::size_t pages = rng_.below(3) == 0 ? 1000 : 1;
@@ -162,7 +163,7 @@ bool Watchers::read_page(std::size_t node, bool leave_midway) {
     violate(Check::kBounded, node,
             absl::StrCat("has ", watcher.feed->tail_bytes(),
                          " bytes of commits in memory; the limit is ", limits_.tail_bytes));
-  const auto page = watcher.feed->read(*watcher.watch, cluster_.time_at(node).earliest());
+  const auto page = watcher.feed->read(*watcher.watch, cluster_.nodes().time_at(node).earliest());
   if (absl::IsOutOfRange(page.status())) {
     note_too_old(node, std::string(page.status().message()));
     watcher.watch.reset();
@@ -185,13 +186,13 @@ void Watchers::take(std::size_t node, const FeedEvent& event) {
   std::vector<Dot>& shown = watcher.shown[event.key];
   shown.clear();
   for (const Version& version : event.shown) shown.push_back(version.dot);
-  const Partition partition = cluster_.home_of(event.key);
+  const Partition partition = cluster_.keys().home_of(event.key);
   const Told told{event.key, event.dots};
   if (!watcher.expected.empty() && watcher.expected.front() == told)
     return watcher.expected.pop_front();
   // A replica may have been alone when it wrote.
   const bool may_be_unlogged =
-      cluster_.ring().replicas(partition).size() == 1 || cluster_.has_reformed();
+      cluster_.ring().replicas(partition).size() == 1 || cluster_.nodes().has_reformed();
   if (event.dots.empty() || may_be_unlogged) return;
   violate(Check::kWatchComplete, node,
           absl::StrCat("is told of ", event.key, " ", to_string(event.dots), "; next comes ",
@@ -203,7 +204,7 @@ void Watchers::take(std::size_t node, const FeedEvent& event) {
 
 void Watchers::note_too_old(std::size_t node, const std::string& why) {
   Watcher& watcher = watchers_[node];
-  const std::uint64_t end = cluster_.engine(node).position();
+  const std::uint64_t end = cluster_.disks().engine(node).position();
   const bool is_behind = watcher.next.commit + kept_ < end;
   const bool is_same = !watcher.actors.empty() && watcher.actors == actors_of(node);
   if (!is_behind && is_same)
@@ -215,7 +216,7 @@ void Watchers::note_too_old(std::size_t node, const std::string& why) {
 void Watchers::check_at_end() {
   if (watchers_.empty()) return;
   std::size_t member = 0;
-  while (!cluster_.is_member(member)) ++member;
+  while (!cluster_.nodes().is_member(member)) ++member;
   of_cluster_->move_to(member, {rng_.below(cluster_.size())});
   of_cluster_->catch_up();
   of_cluster_->move_to(member);
@@ -246,7 +247,7 @@ std::vector<Actor> Watchers::actors_of(std::size_t node) const {
   std::vector<Actor> actors;
   for (std::uint32_t p = 0; p < cluster_.ring().all_partitions(); ++p) {
     const Partition partition{static_cast<std::uint16_t>(p)};
-    if (const Actor actor = cluster_.replica(node, partition).actor; actor.id != 0)
+    if (const Actor actor = cluster_.inspect().replica(node, partition).actor; actor.id != 0)
       actors.push_back(actor);
   }
   return actors;
@@ -257,7 +258,7 @@ std::map<std::string, std::vector<Dot>> Watchers::state_of(std::size_t node) con
   for (std::uint32_t p = 0; p < cluster_.ring().all_partitions(); ++p) {
     const Partition partition{static_cast<std::uint16_t>(p)};
     if (partition == cluster_.ring().catalog()) continue;
-    for (auto& [key, versions] : cluster_.objects(node, partition))
+    for (auto& [key, versions] : cluster_.inspect().objects(node, partition))
       state[key] = dots_shown(key, std::move(versions));
   }
   return state;

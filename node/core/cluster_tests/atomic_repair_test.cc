@@ -42,17 +42,17 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
     append(kBefore);
     EXPECT_EQ(run(kWriter, {"SET", "doomed", "x"}).text, "OK");
     cluster.run_for(2000);
-    cluster.isolate(kWriter);
+    cluster.network().isolate(kWriter);
     cluster.run_for(2000);
     append(kMissed);
     EXPECT_EQ(run(kWriter, {"DEL", "doomed"}).number, 1);
     cluster.run_for(2000);
-    cluster.set_region_bandwidth(30'000);
+    cluster.network().set_region_bandwidth(30'000);
     return cluster;
   }
 
   RedisReply run(std::size_t node, std::vector<std::string> args) {
-    return cluster_->command_now(node, std::move(args));
+    return cluster_->clients().command_now(node, std::move(args));
   }
 
   // Command i adds a field with the value i, and sets the field "count" to i.
@@ -66,9 +66,9 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
 
   // Returns how many commands the node shows, and checks that they are the first ones, each whole.
   int shown_at(std::size_t node) {
-    const std::uint64_t id =
-        cluster_->command(node, {"HVALS", "h"}, 1000, Level::kOne, {}, {.may_be_stale = true});
-    const RedisReply reply = cluster_->answer_now(id).reply;
+    const std::uint64_t id = cluster_->clients().command(node, {"HVALS", "h"}, 1000, Level::kOne,
+                                                         {}, {.may_be_stale = true});
+    const RedisReply reply = cluster_->clients().answer_now(id).reply;
     EXPECT_FALSE(reply.is_error()) << reply.text;
     const int count = static_cast<int>(reply.items.size()) - 1;
     std::multiset<std::string> expected{absl::StrCat(count)};
@@ -82,22 +82,24 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
   std::size_t staged_pages(std::size_t node = kReader) {
     const storage::WriteBatch none;
     const std::string prefix = storage::staged_prefix(kOnly);
-    return storage::View(cluster_->engine(node), none)
+    return storage::View(cluster_->disks().engine(node), none)
         .keys(storage::Family::kMeta, prefix, storage::prefix_end(prefix), SIZE_MAX)
         .value()
         .size();
   }
-  bool is_installing() { return cluster_->replica(kReader, kOnly).installation.has_value(); }
+  bool is_installing() {
+    return cluster_->inspect().replica(kReader, kOnly).installation.has_value();
+  }
 
   bool heal_until_staging() {
-    cluster_->heal_all();
+    cluster_->network().heal_all();
     return cluster_->run_until([&] { return staged_pages() >= 10; }, 20'000) && !is_installing();
   }
   bool heal_until_installing() {
-    cluster_->heal_all();
+    cluster_->network().heal_all();
     return cluster_->run_until(
         [&] {
-          const auto installation = cluster_->replica(kReader, kOnly).installation;
+          const auto installation = cluster_->inspect().replica(kReader, kOnly).installation;
           return installation.has_value() && installation->next_page >= 10;
         },
         20'000);
@@ -113,8 +115,8 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
         behind += shown_at(node) < appended_ ? 1U : 0U;
     }
     EXPECT_EQ(behind, 0U);
-    for (int i = 0; i < 40 && !cluster_->is_quiet(); ++i) cluster_->run_for(1000);
-    EXPECT_TRUE(cluster_->is_quiet()) << cluster_->difference();
+    for (int i = 0; i < 40 && !cluster_->inspect().is_quiet(); ++i) cluster_->run_for(1000);
+    EXPECT_TRUE(cluster_->inspect().is_quiet()) << cluster_->inspect().difference();
     EXPECT_EQ(run(kReader, {"EXISTS", "doomed"}).number, 0);
     for (std::size_t node = 0; node < cluster_->size(); ++node) EXPECT_EQ(staged_pages(node), 0U);
   }
@@ -123,7 +125,7 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
     const auto* heard = std::get_if<FromPeer>(&event);
     const auto* page = heard == nullptr ? nullptr : std::get_if<SyncPage>(&heard->message.body);
     if (page != nullptr && page->snapshot.has_value() && page->more &&
-        cluster_->site(node) != cluster_->site(heard->from.value))
+        cluster_->regions().site(node) != cluster_->regions().site(heard->from.value))
       far_snapshots_.insert(page->snapshot->id);
   }
 
@@ -150,10 +152,10 @@ TEST_P(AtomicRepair, ShowsTheOldStateUntilAllPagesAreThere) {
   sim::Cluster& cluster = fall_behind();
   ASSERT_TRUE(heal_until_staging());
   EXPECT_EQ(shown_at(kReader), kBefore);
-  EXPECT_GT(cluster.status(kReader).staged_repair_bytes, 0U);
+  EXPECT_GT(cluster.inspect().status(kReader).staged_repair_bytes, 0U);
   expect_catch_up();
-  EXPECT_EQ(cluster.status(kReader).anti_entropy.full_transfers, GetParam() ? 1U : 0U);
-  EXPECT_EQ(cluster.status(kReader).staged_repair_bytes, 0U);
+  EXPECT_EQ(cluster.inspect().status(kReader).anti_entropy.full_transfers, GetParam() ? 1U : 0U);
+  EXPECT_EQ(cluster.inspect().status(kReader).staged_repair_bytes, 0U);
   EXPECT_EQ(most_runs_, 1U);
 }
 
@@ -165,7 +167,7 @@ TEST_P(AtomicRepair, WorksWithinOneRegion) {
 }
 
 TEST_P(AtomicRepair, CrossesTheLinkOnceForARegion) {
-  fall_behind({"eu", "us", "us", "us"}).heal_all();
+  fall_behind({"eu", "us", "us", "us"}).network().heal_all();
   expect_catch_up();
   EXPECT_EQ(far_snapshots_.size(), 1U);
 }
@@ -182,50 +184,52 @@ TEST_P(AtomicRepair, KeepsLocalWritesThatAreMadeWhileStaging) {
 TEST_P(AtomicRepair, DelaysCommandsButServesPlainKeysWhileInstalling) {
   sim::Cluster& cluster = fall_behind();
   ASSERT_TRUE(heal_until_installing());
-  const std::uint64_t command = cluster.command(kReader, {"HINCRBY", "h", "count", "0"}, 2);
-  EXPECT_EQ(
-      cluster.write_now(kReader, "plain", "v", {Level::kOne, Durability::kOs, 1000, {}}).outcome,
-      Outcome::kApplied);
-  EXPECT_EQ(cluster.read_now(kReader, "plain", Level::kOne).code, absl::StatusCode::kOk);
-  EXPECT_EQ(cluster.status(kReader).replicas_installing, 1U);
-  const RedisReply reply = cluster.answer_now(command).reply;
+  const std::uint64_t command =
+      cluster.clients().command(kReader, {"HINCRBY", "h", "count", "0"}, 2);
+  EXPECT_EQ(cluster.clients()
+                .write_now(kReader, "plain", "v", {Level::kOne, Durability::kOs, 1000, {}})
+                .outcome,
+            Outcome::kApplied);
+  EXPECT_EQ(cluster.clients().read_now(kReader, "plain", Level::kOne).code, absl::StatusCode::kOk);
+  EXPECT_EQ(cluster.inspect().status(kReader).replicas_installing, 1U);
+  const RedisReply reply = cluster.clients().answer_now(command).reply;
   EXPECT_EQ(reply.number, appended_) << reply.text;
   expect_catch_up();
-  EXPECT_EQ(cluster.value(kWriter, "plain"), "v");
+  EXPECT_EQ(cluster.inspect().value(kWriter, "plain"), "v");
 }
 
 TEST_P(AtomicRepair, FinishesTheInstallationAfterACrashWithoutItsSource) {
   sim::Cluster& cluster = fall_behind();
   ASSERT_TRUE(heal_until_installing());
-  cluster.crash(kWriter, sim::Disk::kKept);
-  cluster.crash(kReader, sim::Disk::kKept);
-  cluster.restart(kReader, true);
+  cluster.processes().crash(kWriter, sim::Disk::kKept);
+  cluster.processes().crash(kReader, sim::Disk::kKept);
+  cluster.processes().restart(kReader, true);
   EXPECT_EQ(shown_at(kReader), appended_);
   EXPECT_EQ(staged_pages(), 0U);
-  cluster.restart(kWriter, true);
+  cluster.processes().restart(kWriter, true);
   expect_catch_up();
 }
 
 TEST_P(AtomicRepair, ErasesAnUnfinishedTransferAfterACrash) {
   sim::Cluster& cluster = fall_behind();
   ASSERT_TRUE(heal_until_staging());
-  cluster.isolate(kWriter);
-  cluster.crash(kReader, sim::Disk::kKept);
-  cluster.restart(kReader, true);
+  cluster.network().isolate(kWriter);
+  cluster.processes().crash(kReader, sim::Disk::kKept);
+  cluster.processes().restart(kReader, true);
   cluster.run_for(1000);
   EXPECT_EQ(staged_pages(), 0U);
   EXPECT_EQ(shown_at(kReader), kBefore);
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_catch_up();
 }
 
 TEST_P(AtomicRepair, KeepsTheOldStateIfTheSourceDies) {
   sim::Cluster& cluster = fall_behind();
   ASSERT_TRUE(heal_until_staging());
-  cluster.crash(kWriter, sim::Disk::kKept);
+  cluster.processes().crash(kWriter, sim::Disk::kKept);
   cluster.run_for(20'000);
   EXPECT_EQ(shown_at(kReader), kBefore);
-  cluster.restart(kWriter, true);
+  cluster.processes().restart(kWriter, true);
   cluster.run_for(100);
   append(3);
   expect_catch_up();
@@ -237,55 +241,55 @@ TEST_P(AtomicRepair, EndsOnAFlappingLinkWhileWritesGoOn) {
   int flaps = 0;
   for (; flaps < 40 && shown_at(kReader) < kBefore + kMissed; ++flaps) {
     EXPECT_LE(far_snapshots_.size(), 1U);
-    cluster.heal_all();
+    cluster.network().heal_all();
     cluster.run_for(400);
-    cluster.isolate(kWriter);
+    cluster.network().isolate(kWriter);
     append(1);
     cluster.run_for(2000);
   }
   EXPECT_GT(flaps, 1);
   EXPECT_GE(shown_at(kReader), kBefore + kMissed);
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_catch_up();
 }
 
 TEST_P(AtomicRepair, ToleratesLostRepeatedAndReorderedPages) {
   sim::Cluster& cluster = fall_behind();
-  cluster.set_region_bandwidth(0);
-  cluster.set_faults(
+  cluster.network().set_region_bandwidth(0);
+  cluster.network().set_faults(
       {.lost_permille = 30, .repeated_permille = 100, .reordered = true, .max_delay_us = 20'000});
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_catch_up();
 }
 
 TEST_P(AtomicRepair, StaysBehindAndSaysSoWithoutRoomToStage) {
   sim::Cluster& cluster = fall_behind();
   ASSERT_TRUE(heal_until_staging());
-  cluster.set_low_disk(kReader, "the disk is nearly full");
+  cluster.nodes().set_low_disk(kReader, "the disk is nearly full");
   cluster.run_for(10'000);
   EXPECT_EQ(staged_pages(), 0U);
   EXPECT_EQ(shown_at(kReader), kBefore);
   const auto is_about_room = [](const std::string& text) {
     return absl::StrContains(text, "no room to stage");
   };
-  EXPECT_EQ(std::ranges::count_if(cluster.warnings(), is_about_room), 1);
-  cluster.set_low_disk(kReader, "");
+  EXPECT_EQ(std::ranges::count_if(cluster.effects().warnings(), is_about_room), 1);
+  cluster.nodes().set_low_disk(kReader, "");
   expect_catch_up();
 }
 
 TEST_P(AtomicRepair, RemovesMoreKeysThanOneBatchHolds) {
   sim::Cluster& cluster = fall_behind();
-  cluster.set_region_bandwidth(0);
-  cluster.heal_all();
+  cluster.network().set_region_bandwidth(0);
+  cluster.network().heal_all();
   for (int i = 0; i < 200; ++i) run(kWriter, {"SET", absl::StrCat("k", i), "v"});
   run(kWriter, {"HINCRBY", "counters", "n", "1"});
   expect_catch_up();
-  cluster.isolate(kWriter);
+  cluster.network().isolate(kWriter);
   for (int i = 0; i < 200; ++i) EXPECT_EQ(run(kWriter, {"DEL", absl::StrCat("k", i)}).number, 1);
   run(kWriter, {"HDEL", "counters", "n"});  // This leaves a version for garbage collection.
   append(1);
   cluster.run_for(2000);
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_catch_up();
   EXPECT_EQ(run(kReader, {"EXISTS", "k199"}).number, 0);
 }
@@ -294,7 +298,7 @@ TEST_P(AtomicRepair, DoesNotStageEveryOverwriteOfLargeValues) {
   sim::Cluster& cluster = fall_behind({"eu", "eu"});
   for (int i = 0; i < 1500; ++i)
     run(kWriter, {"HSET", "large", absl::StrCat(i % 5), std::string(60'000, 'v')});
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_catch_up();
   EXPECT_LT(staged_bytes_, 20U << 20);  // The writes had 90 MB.
 }
@@ -303,14 +307,14 @@ TEST_P(AtomicRepair, DoesNotStageTheValuesThatItHas) {
   sim::Cluster& cluster = fall_behind({"eu", "eu"});
   for (int i = 0; i < 20; ++i)
     run(kWriter, {"HSET", "large", absl::StrCat(i), std::string(60'000, 'v')});
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_catch_up();
-  cluster.isolate(kWriter);
+  cluster.network().isolate(kWriter);
   cluster.run_for(2000);
   append(100);
   cluster.run_for(2000);
   staged_bytes_ = 0;
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_catch_up();
   EXPECT_LT(staged_bytes_, 200'000U);
 }
@@ -319,11 +323,11 @@ TEST_P(AtomicRepair, WaitsBeforeItFillsTheDiskAgain) {
   sim::Cluster& cluster = fall_behind({"eu", "eu"});
   for (int i = 0; i < 150; ++i)
     run(kWriter, {"HSET", "large", absl::StrCat(i), std::string(60'000, 'v')});
-  cluster.heal_all();
+  cluster.network().heal_all();
   ASSERT_TRUE(cluster.run_until([&] { return staged_bytes_ > 5U << 20; }, 20'000));
-  cluster.set_low_disk(kReader, "the disk is nearly full");
+  cluster.nodes().set_low_disk(kReader, "the disk is nearly full");
   ASSERT_TRUE(cluster.run_until([&] { return staged_pages() == 0; }, 20'000));
-  cluster.set_low_disk(kReader, "");
+  cluster.nodes().set_low_disk(kReader, "");
   staged_bytes_ = 0;
   cluster.run_for(50'000);
   EXPECT_EQ(staged_bytes_, 0U);
@@ -342,21 +346,21 @@ TEST(RepairMode, AFlushedPartitionReturnsToPlainRepairOnceAllReplicasHaveTheFlus
   options.core.orders.leaves_at_once = 1;
   sim::Cluster cluster(options);
   const auto is_atomic = [&](std::size_t node) {
-    return cluster.replica(node, Partition{0}).is_transactional;
+    return cluster.inspect().replica(node, Partition{0}).is_transactional;
   };
   cluster.run_for(4000);
-  for (int i = 0; i < 20; ++i) cluster.command_now(0, {"SET", absl::StrCat(i), "v"});
+  for (int i = 0; i < 20; ++i) cluster.clients().command_now(0, {"SET", absl::StrCat(i), "v"});
   cluster.run_for(kLongMs);
   EXPECT_TRUE(is_atomic(0)) << "it has keys";
-  cluster.isolate(2);
+  cluster.network().isolate(2);
   cluster.run_for(4000);
   for (int i = 0; i < 20; ++i)
-    EXPECT_EQ(cluster.command_now(0, {"DEL", absl::StrCat(i)}).number, 1);
+    EXPECT_EQ(cluster.clients().command_now(0, {"DEL", absl::StrCat(i)}).number, 1);
   cluster.run_for(kLongMs);
   EXPECT_TRUE(is_atomic(0)) << "a replica lacks the deletes";
-  for (int i = 0; i < 20; ++i) cluster.command_now(0, {"SET", absl::StrCat(i), "v"});
-  EXPECT_EQ(cluster.command_now(0, {redis::kFlush, ""}).text, "OK");
-  cluster.heal_all();
+  for (int i = 0; i < 20; ++i) cluster.clients().command_now(0, {"SET", absl::StrCat(i), "v"});
+  EXPECT_EQ(cluster.clients().command_now(0, {redis::kFlush, ""}).text, "OK");
+  cluster.network().heal_all();
   cluster.run_for(kLongMs + 60'000);
   for (std::size_t node = 0; node < cluster.size(); ++node) EXPECT_FALSE(is_atomic(node)) << node;
 }

@@ -38,9 +38,10 @@ class Backups : public ::testing::Test {
             use};
   }
   ClientReadReply ask(std::size_t node, ClientScan scan) {
-    const std::uint64_t id = cluster_.scan(node, std::move(scan));
-    EXPECT_TRUE(cluster_.run_until([&] { return cluster_.read_reply(id) != nullptr; }, 6000));
-    return *cluster_.read_reply(id);
+    const std::uint64_t id = cluster_.clients().scan(node, std::move(scan));
+    EXPECT_TRUE(
+        cluster_.run_until([&] { return cluster_.clients().read_reply(id) != nullptr; }, 6000));
+    return *cluster_.clients().read_reply(id);
   }
   ClientReadReply take(std::size_t node, std::optional<std::size_t> holder = std::nullopt) {
     ClientScan scan = request(SnapshotUse::kTake);
@@ -63,7 +64,7 @@ class Backups : public ::testing::Test {
     return values;
   }
   WriteResult put(std::size_t node, const std::string& key, std::optional<std::string> value) {
-    WriteResult result = cluster_.write_now(node, key, std::move(value));
+    WriteResult result = cluster_.clients().write_now(node, key, std::move(value));
     EXPECT_EQ(result.outcome, Outcome::kApplied) << result.message;
     return result;
   }
@@ -80,7 +81,8 @@ TEST_F(Backups, ASnapshotShowsOneMomentAtEveryNode) {
   put(b_, "k1", std::nullopt);
   put(b_, "k2", "later");
   put(c_, "k3", "later");
-  cluster_.set_faults({.lost_permille = 100, .repeated_permille = 300, .reordered = true});
+  cluster_.network().set_faults(
+      {.lost_permille = 100, .repeated_permille = 300, .reordered = true});
   cluster_.run_for(20'000);  // the tombstone goes
   for (std::size_t node = 0; node < 4; ++node) EXPECT_EQ(read(node, taken), "ab");
 }
@@ -89,11 +91,11 @@ TEST_F(Backups, AHolderThatLagsFirstGetsWhatWasAcknowledged) {
   const auto is_data = [](const Message& message) {
     return is_push(message) || std::holds_alternative<SyncPage>(message.body);
   };
-  for (const std::size_t from : {a_, b_}) cluster_.hold(from, c_, is_data);
+  for (const std::size_t from : {a_, b_}) cluster_.network().hold(from, c_, is_data);
   put(a_, "k", "acknowledged");
   EXPECT_EQ(read(c_, take(c_)), "acknowledged") << "the replica that has most holds it";
   EXPECT_EQ(take(c_, c_).code, absl::StatusCode::kDeadlineExceeded);
-  for (const std::size_t from : {a_, b_}) cluster_.unclog(from, c_);
+  for (const std::size_t from : {a_, b_}) cluster_.network().unclog(from, c_);
   EXPECT_EQ(read(c_, take(c_, c_)), "acknowledged");
 }
 
@@ -107,13 +109,13 @@ TEST_F(BackupsAfterAFlush, ScansAndSnapshotsDoNotReadFlushedKeys) {
   constexpr std::size_t kMembers = 5'000;
   std::vector<std::string> add = {"SADD", "flushed"};
   for (std::size_t i = 0; i < kMembers; ++i) add.push_back(absl::StrCat(i));
-  cluster_.command_now(a_, add);
+  cluster_.clients().command_now(a_, add);
   cluster_.run_for(2000);
   const std::string leaf = use(a_, take(a_), SnapshotUse::kRead).items.at(0).key;
   const storage::KeyRange database =
       storage::keys_with_prefix({PolicyKind::kRedis, std::string(storage::bucket_of(leaf))}, "");
-  cluster_.command_now(a_, {redis::kFlush, ""});
-  cluster_.command_now(a_, {"HSET", "later", "a", "1", "b", "2", "c", "3"});
+  cluster_.clients().command_now(a_, {redis::kFlush, ""});
+  cluster_.clients().command_now(a_, {"HSET", "later", "a", "1", "b", "2", "c", "3"});
   const ClientReadReply taken = take(a_);
   for (const SnapshotUse how : {SnapshotUse::kNone, SnapshotUse::kRead}) {
     ClientScan scan = request(how);
@@ -129,18 +131,18 @@ TEST_F(BackupsAfterAFlush, ScansAndSnapshotsDoNotReadFlushedKeys) {
     EXPECT_EQ(second.items.size(), 1U) << "the page begins within a key";
     EXPECT_FALSE(second.more);
   }
-  EXPECT_GT(cluster_.status(a_).keys, 100U) << "flushed leaves are still stored";
+  EXPECT_GT(cluster_.inspect().status(a_).keys, 100U) << "flushed leaves are still stored";
 }
 
 TEST_F(Backups, ASnapshotHasAllOfALargeCommandOrNothing) {
   constexpr std::size_t kMembers = 3'000;
-  cluster_.command_now(a_, {"INCR", "n"});
-  cluster_.command_now(a_, {"DEL", "n"});
+  cluster_.clients().command_now(a_, {"INCR", "n"});
+  cluster_.clients().command_now(a_, {"DEL", "n"});
   std::vector<std::string> add = {"SADD", "set"};
   for (std::size_t i = 0; i < kMembers; ++i) add.push_back(absl::StrCat(i));
-  cluster_.command(a_, add, 5000);
-  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.status(a_).keys > 0; }, 5000));
-  ASSERT_LT(cluster_.status(a_).keys, kMembers) << "it is written in parts";
+  cluster_.clients().command(a_, add, 5000);
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.inspect().status(a_).keys > 0; }, 5000));
+  ASSERT_LT(cluster_.inspect().status(a_).keys, kMembers) << "it is written in parts";
   ClientScan scan = request(SnapshotUse::kTake);
   scan.level = Level::kOne;
   EXPECT_EQ(use(a_, ask(a_, scan), SnapshotUse::kRead).items.size(), kMembers);
@@ -150,10 +152,10 @@ TEST_F(Backups, ASnapshotDuringAHandOverHasAllOfALargeCommand) {
   constexpr std::size_t kMembers = 3'000;
   std::vector<std::string> add = {"SADD", "set"};
   for (std::size_t i = 0; i < kMembers; ++i) add.push_back(absl::StrCat(i));
-  cluster_.command(a_, add, 5000);
-  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.status(b_).keys > 0; }, 5000));
-  cluster_.control(a_, "k", ClientControl::HandOver{},
-                   5000);  // too soon to finish the command first
+  cluster_.clients().command(a_, add, 5000);
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.inspect().status(b_).keys > 0; }, 5000));
+  cluster_.clients().control(a_, "k", ClientControl::HandOver{},
+                             5000);  // too soon to finish the command first
   const ClientReadReply half = take(b_, b_);
   const ClientReadReply whole = ask(outsider_, request(SnapshotUse::kTakeAtPrimary));
   ASSERT_EQ(whole.code, absl::StatusCode::kOk) << whole.message;
@@ -172,7 +174,7 @@ TEST_F(Backups, NoReplicaStandsInForThePrimary) {
     // No command has made it the primary yet.
     EXPECT_EQ(holder(outsider_), absl::StrCat(primary));
     EXPECT_EQ(holder(c_), absl::StrCat(primary));
-    cluster_.control(primary, "k", ClientControl::HandOver{}, 5000);
+    cluster_.clients().control(primary, "k", ClientControl::HandOver{}, 5000);
     cluster_.run_for(100);
   }
   EXPECT_THAT(holder(c_), ::testing::HasSubstr("finds no primary"));
@@ -181,10 +183,10 @@ TEST_F(Backups, NoReplicaStandsInForThePrimary) {
 TEST_F(Backups, ASnapshotThatIsGoneIsNeverReplaced) {
   put(a_, "k", "v");
   const ClientReadReply before_restart = take(b_, a_);
-  cluster_.crash(a_, Disk::kKept);
+  cluster_.processes().crash(a_, Disk::kKept);
   cluster_.run_for(100);
   EXPECT_THAT(read(b_, before_restart), ::testing::HasSubstr("cannot be reached"));
-  cluster_.restart(a_, true);
+  cluster_.processes().restart(a_, true);
   cluster_.run_for(3000);
   const ClientReadReply released = take(b_, a_);
   const ClientReadReply idle = take(b_, a_);
@@ -212,32 +214,32 @@ TEST_F(Backups, AReplicaHoldsOnlySoManySnapshots) {
 }
 
 TEST_F(Backups, TheFloorIsAboveTheFencesOfKeysThatAreGone) {
-  cluster_.isolate(c_);
+  cluster_.network().isolate(c_);
   cluster_.run_for(100);
   put(a_, "strict:lock", "me");
   const Hlc fence = put(a_, "strict:lock", std::nullopt).hlc;
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   cluster_.run_for(1000);
   EXPECT_GE(take(c_, c_).fence_floor, fence);
 }
 
 // The replica that missed it coordinates next.
 TEST_F(Backups, ARaisedFloorHoldsForEveryKeyAndCoordinator) {
-  const Hlc floor = hlc_from_wall(WallMs{cluster_.wall(a_).ms + 3'600'000});
+  const Hlc floor = hlc_from_wall(WallMs{cluster_.clocks().wall(a_).ms + 3'600'000});
   put(a_, "strict:lock", "before");
-  cluster_.isolate(a_);
+  cluster_.network().isolate(a_);
   cluster_.run_for(100);
   WriteOptions raising;
   raising.after = floor;
   const std::string key = storage::storage_key({PolicyKind::kStrict, strict::kFloorBucket}, "0");
   const auto raise = [&] {
     const std::uint64_t id =
-        cluster_.write(outsider_, Place{key, Partition{0}}, std::nullopt, raising);
+        cluster_.clients().write(outsider_, Place{key, Partition{0}}, std::nullopt, raising);
     cluster_.run_for(1100);
-    return cluster_.write_result(id)->outcome;
+    return cluster_.clients().write_result(id)->outcome;
   };
   EXPECT_NE(raise(), Outcome::kApplied) << "the node that is cut off might follow up below it";
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   cluster_.run_for(100);
   ASSERT_EQ(raise(), Outcome::kApplied);
   EXPECT_GT(put(a_, "strict:lock", "me").hlc, floor);

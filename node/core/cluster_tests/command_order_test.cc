@@ -38,9 +38,9 @@ class CommandOrder : public testing::Test, public sim::Observer {
     cluster_.emplace(std::move(options), this);
     cluster_->run_for(4000);
     const Actor writer =
-        cluster_->answer_now(0, {"SET", "first", "v"}, Level::kOne, {}).wrote.actor;
+        cluster_->clients().answer_now(0, {"SET", "first", "v"}, Level::kOne, {}).wrote.actor;
     for (std::size_t node = 0; node < cluster_->size(); ++node)
-      if (cluster_->replica(node, kOnly).actor == writer) primary_ = node;
+      if (cluster_->inspect().replica(node, kOnly).actor == writer) primary_ = node;
     follower_ = (primary_ + 1) % cluster_->size();
     cluster_->run_for(1000);
     paged_ = 0;
@@ -54,37 +54,40 @@ class CommandOrder : public testing::Test, public sim::Observer {
   }
 
   void run(Args args, Level level = Level::kOne) {
-    const RedisReply reply = cluster_->command_now(primary_, std::move(args), level);
+    const RedisReply reply = cluster_->clients().command_now(primary_, std::move(args), level);
     EXPECT_FALSE(reply.is_error()) << redis::say(reply);
   }
   // Runs a command whose push to `follower_` is lost.
   void run_unheard(Args args) {
-    cluster_->block(primary_, follower_, true);
+    cluster_->network().block(primary_, follower_, true);
     run(std::move(args));
-    cluster_->block(primary_, follower_, false);
+    cluster_->network().block(primary_, follower_, false);
   }
   void withhold_pages(std::size_t node) {
     for (std::size_t from = 0; from < cluster_->size(); ++from)
-      cluster_->hold(from, node, [](const Message& message) {
+      cluster_->network().hold(from, node, [](const Message& message) {
         return std::holds_alternative<SyncPage>(message.body);
       });
   }
   void release(std::size_t node) {
-    for (std::size_t from = 0; from < cluster_->size(); ++from) cluster_->unclog(from, node);
+    for (std::size_t from = 0; from < cluster_->size(); ++from)
+      cluster_->network().unclog(from, node);
   }
 
   // True if the node stores a value under the Redis key.
   bool stores(std::size_t node, const std::string& key) {
-    const std::string prefix = cluster_->stored_by_redis(key);
-    return std::ranges::any_of(cluster_->whole_objects(node, kOnly), [&](const auto& each) {
-      return each.first.starts_with(prefix) && has_value(each.second);
-    });
+    const std::string prefix = cluster_->keys().stored_by_redis(key);
+    return std::ranges::any_of(
+        cluster_->inspect().whole_objects(node, kOnly),
+        [&](const auto& each) { return each.first.starts_with(prefix) && has_value(each.second); });
   }
-  Clock clock_at(std::size_t node) { return cluster_->replica(node, kOnly).clock; }
-  std::size_t waiting_at(std::size_t node) { return cluster_->status(node).waiting_command_bytes; }
+  Clock clock_at(std::size_t node) { return cluster_->inspect().replica(node, kOnly).clock; }
+  std::size_t waiting_at(std::size_t node) {
+    return cluster_->inspect().status(node).waiting_command_bytes;
+  }
   void expect_convergence() {
-    for (int i = 0; i < 60 && !cluster_->is_quiet(); ++i) cluster_->run_for(1000);
-    EXPECT_TRUE(cluster_->is_quiet()) << cluster_->difference();
+    for (int i = 0; i < 60 && !cluster_->inspect().is_quiet(); ++i) cluster_->run_for(1000);
+    EXPECT_TRUE(cluster_->inspect().is_quiet()) << cluster_->inspect().difference();
     for (std::size_t node = 0; node < cluster_->size(); ++node) EXPECT_EQ(waiting_at(node), 0U);
   }
 
@@ -97,7 +100,8 @@ class CommandOrder : public testing::Test, public sim::Observer {
   // Writes 100 new keys of 1,000 bytes per second.
   void write_for(std::int64_t ms) {
     for (; ms > 0; ms -= 10) {
-      cluster_->command(primary_, {"SET", absl::StrCat("k", written_++), std::string(1000, 'v')});
+      cluster_->clients().command(primary_,
+                                  {"SET", absl::StrCat("k", written_++), std::string(1000, 'v')});
       cluster_->run_for(10);
     }
   }
@@ -116,16 +120,18 @@ TEST_F(CommandOrder, ATransactionIsWholeAtEveryMomentWhateverItsSize) {
   options.core.replication.max_command_bytes = 500'000;
   for (const int keys : {20, 300, 900}) {
     sim::Cluster& cluster = start(options);
-    const std::uint64_t before = cluster.replica(follower_, kOnly).live_keys;
+    const std::uint64_t before = cluster.inspect().replica(follower_, kOnly).live_keys;
     run(set_many(keys, 1000));
     ASSERT_TRUE(cluster.run_until(
         [&] {
-          const storage::ReplicaState state = cluster.replica(follower_, kOnly);
+          const storage::ReplicaState state = cluster.inspect().replica(follower_, kOnly);
           return state.live_keys != before && !state.installation.has_value();
         },
         200))
         << keys;
-    EXPECT_EQ(cluster.objects(follower_, kOnly), cluster.objects(primary_, kOnly)) << keys;
+    EXPECT_EQ(cluster.inspect().objects(follower_, kOnly),
+              cluster.inspect().objects(primary_, kOnly))
+        << keys;
     EXPECT_EQ(paged_ > 0, keys == 900);
   }
 }
@@ -135,14 +141,15 @@ TEST_F(CommandOrder, ACommandIsNeitherAppliedNorAcknowledgedBeforeItsPredecessor
   run({"SET", "first", "w"}, Level::kAll);
   withhold_pages(follower_);
   run_unheard({"SET", "cause", "v"});
-  const std::uint64_t id = cluster.command(primary_, {"SET", "effect", "v"}, 5000, Level::kAll);
+  const std::uint64_t id =
+      cluster.clients().command(primary_, {"SET", "effect", "v"}, 5000, Level::kAll);
   cluster.run_for(2000);
   EXPECT_TRUE(stores(primary_, "effect"));
   EXPECT_FALSE(stores(follower_, "effect"));
   EXPECT_GT(waiting_at(follower_), 0U);
-  EXPECT_EQ(cluster.command_reply(id), nullptr);
+  EXPECT_EQ(cluster.clients().command_reply(id), nullptr);
   release(follower_);
-  EXPECT_FALSE(cluster.answer_now(id).reply.is_error());
+  EXPECT_FALSE(cluster.clients().answer_now(id).reply.is_error());
   EXPECT_TRUE(stores(follower_, "cause"));
   expect_convergence();
 }
@@ -150,7 +157,8 @@ TEST_F(CommandOrder, ACommandIsNeitherAppliedNorAcknowledgedBeforeItsPredecessor
 TEST_F(CommandOrder, ReorderedAndRepeatedPushesNeedNoRepair) {
   sim::Cluster& cluster = start();
   withhold_pages(follower_);
-  cluster.set_faults({.repeated_permille = 200, .reordered = true, .max_delay_us = 50'000});
+  cluster.network().set_faults(
+      {.repeated_permille = 200, .reordered = true, .max_delay_us = 50'000});
   for (int i = 0; i < 100; ++i) {
     write_for(10);
     ASSERT_EQ(clock_at(follower_).runs().size(), 1U) << to_string(clock_at(follower_));
@@ -184,8 +192,8 @@ TEST_F(CommandOrder, TheFirstCommandAfterARestartStillFollowsEarlierOnes) {
   sim::Cluster& cluster = start(layout({"eu", "us"}));
   withhold_pages(follower_);
   run_unheard({"SET", "cause", "v"});
-  cluster.crash(primary_, sim::Disk::kKept);
-  cluster.restart(primary_, false);
+  cluster.processes().crash(primary_, sim::Disk::kKept);
+  cluster.processes().restart(primary_, false);
   cluster.run_for(3000);
   run({"SET", "effect", "v"});
   cluster.run_for(500);
@@ -196,37 +204,37 @@ TEST_F(CommandOrder, TheFirstCommandAfterARestartStillFollowsEarlierOnes) {
 
 TEST_F(CommandOrder, AThirdRegionGetsTheCauseFromWhoeverSentTheEffect) {
   sim::Cluster& cluster = start(layout({"x", "y", "z"}));
-  ASSERT_FALSE(cluster.command_now(1, {"SET", "earlier", "v"}).is_error());
-  cluster.cut(0, 2);
+  ASSERT_FALSE(cluster.clients().command_now(1, {"SET", "earlier", "v"}).is_error());
+  cluster.network().cut(0, 2);
   run({"SET", "cause", "v"});
   ASSERT_TRUE(cluster.run_until([&] { return stores(1, "cause"); }, 1000));
-  cluster.crash(0, sim::Disk::kKept);
-  ASSERT_FALSE(cluster.command_now(1, {"COPY", "cause", "effect"}).is_error());
+  cluster.processes().crash(0, sim::Disk::kKept);
+  ASSERT_FALSE(cluster.clients().command_now(1, {"COPY", "cause", "effect"}).is_error());
   ASSERT_TRUE(cluster.run_until([&] { return stores(2, "effect"); }, 5000));
   EXPECT_TRUE(stores(2, "cause"));
 }
 
 TEST_F(CommandOrder, ReplicasBehindARelayKeepTheOrderAfterACut) {
   sim::Cluster& cluster = start(layout({"eu", "eu", "eu", "us", "us", "us"}));
-  cluster.cut_regions("eu", "us");
+  cluster.network().cut_regions("eu", "us");
   write_for(3000);
-  cluster.heal_all();
+  cluster.network().heal_all();
   for (int i = 0; i < 500; ++i) {
     write_for(10);
     for (std::size_t node = 3; node < 6; ++node) ASSERT_EQ(clock_at(node).runs().size(), 1U);
   }
   for (follower_ = 3; follower_ < 6; ++follower_) EXPECT_LT(lag(), 10U) << follower_;
-  EXPECT_EQ(cluster.status(primary_).keys, written_ + 1);
+  EXPECT_EQ(cluster.inspect().status(primary_).keys, written_ + 1);
 }
 
 TEST_F(CommandOrder, CatchUpEndsOnALinkThatIsLessThanTwiceAsFastAsTheWrites) {
   sim::ClusterOptions options = layout({"eu", "us"});
   options.core.replication.max_waiting_bytes = 400'000;
   sim::Cluster& cluster = start(options);
-  cluster.set_region_bandwidth(170'000);
-  cluster.cut_regions("eu", "us");
+  cluster.network().set_region_bandwidth(170'000);
+  cluster.network().cut_regions("eu", "us");
   write_for(10'000);
-  cluster.heal_all();
+  cluster.network().heal_all();
   for (int i = 0; i < 600; ++i) {
     write_for(100);
     ASSERT_LE(waiting_at(follower_), options.core.replication.max_waiting_bytes);
@@ -236,15 +244,15 @@ TEST_F(CommandOrder, CatchUpEndsOnALinkThatIsLessThanTwiceAsFastAsTheWrites) {
 
 TEST_F(CommandOrder, CatchUpEndsOnAFlappingLink) {
   sim::Cluster& cluster = start(layout({"eu", "us"}));
-  cluster.set_region_bandwidth(250'000);
-  cluster.cut_regions("eu", "us");
+  cluster.network().set_region_bandwidth(250'000);
+  cluster.network().cut_regions("eu", "us");
   write_for(20'000);
   std::uint64_t least_lag = lag();
   for (int i = 0; i < 20; ++i) {
-    cluster.heal_all();
+    cluster.network().heal_all();
     write_for(4000);
     least_lag = std::min(least_lag, lag());
-    cluster.cut_regions("eu", "us");
+    cluster.network().cut_regions("eu", "us");
     write_for(500);
   }
   EXPECT_LT(least_lag, 100U);
@@ -257,7 +265,9 @@ TEST_F(CommandOrder, PlainKeysOvertakeWaitingCommandsButKeepTheClockSmall) {
   for (int i = 0; i < 1500; ++i) {
     run({"INCR", "effect"});
     const Level level = i < 100 ? Level::kAll : Level::kOne;
-    ASSERT_EQ(cluster.write_now(primary_, "plain", "v", {level, Durability::kOs, 100, {}}).outcome,
+    ASSERT_EQ(cluster.clients()
+                  .write_now(primary_, "plain", "v", {level, Durability::kOs, 100, {}})
+                  .outcome,
               Outcome::kApplied);
   }
   EXPECT_FALSE(stores(follower_, "effect"));
@@ -273,13 +283,13 @@ TEST_F(CommandOrder, ALowDiskTakesNoHalfOfAMove) {
     sim::Cluster& cluster = start(options);
     run({"RPUSH", "todo", "job"}, Level::kAll);
     withhold_pages(follower_);
-    cluster.set_low_disk(follower_, "little space");
+    cluster.nodes().set_low_disk(follower_, "little space");
     cluster.run_for(10);
     run({"LMOVE", "todo", "doing", "LEFT", "RIGHT"});
     cluster.run_for(1000);
     EXPECT_TRUE(stores(follower_, "todo")) << format;
     EXPECT_FALSE(stores(follower_, "doing")) << format;
-    cluster.set_low_disk(follower_, "");
+    cluster.nodes().set_low_disk(follower_, "");
     release(follower_);
     expect_convergence();
   }
@@ -291,18 +301,18 @@ TEST_F(CommandOrder, ALowDiskStillAcknowledgesDeletesAndThenForwardsReads) {
   sim::Cluster& cluster = start(options);
   run({"SET", "first", "w"}, Level::kAll);
   withhold_pages(follower_);
-  cluster.set_low_disk(follower_, "little space");
+  cluster.nodes().set_low_disk(follower_, "little space");
   write_for(500);
   run({"SET", "second", "v"});
   run({"DEL", "first"}, Level::kAll);
   EXPECT_FALSE(stores(follower_, "first"));
   EXPECT_FALSE(stores(follower_, "second"));
-  const std::uint64_t read = cluster.command(follower_, {"EXISTS", "second"}, 1000, Level::kOne, {},
-                                             {.may_be_stale = true});
-  EXPECT_EQ(cluster.answer_now(read).reply.number, 1);
+  const std::uint64_t read = cluster.clients().command(follower_, {"EXISTS", "second"}, 1000,
+                                                       Level::kOne, {}, {.may_be_stale = true});
+  EXPECT_EQ(cluster.clients().answer_now(read).reply.number, 1);
 
   // The next command names only the delete, which the replica has.
-  cluster.set_low_disk(follower_, "");
+  cluster.nodes().set_low_disk(follower_, "");
   cluster.run_for(10);
   run({"SET", "third", "v"});
   cluster.run_for(100);
@@ -314,7 +324,7 @@ TEST_F(CommandOrder, ALowDiskStillAcknowledgesDeletesAndThenForwardsReads) {
 TEST_F(CommandOrder, ALowDiskFreesSpaceAfterManyKeysHaveComeAndGone) {
   sim::Cluster& cluster = start();
   withhold_pages(follower_);
-  cluster.set_low_disk(follower_, "little space");
+  cluster.nodes().set_low_disk(follower_, "little space");
   for (int i = 0; i < 1500; ++i) {
     run({"RPUSH", "queue", "job"});
     run({"LPOP", "queue"});
@@ -330,8 +340,8 @@ TEST_F(CommandOrder, ACommandWhosePredecessorIsLostForGoodDoesNotWaitForEver) {
   run_unheard({"SET", "cause", "v"});
   run({"SET", "effect", "v"});
   ASSERT_TRUE(cluster.run_until([&] { return waiting_at(follower_) > 0; }, 100));
-  cluster.crash(primary_, sim::Disk::kWiped);
-  cluster.restart(primary_, false, false);
+  cluster.processes().crash(primary_, sim::Disk::kWiped);
+  cluster.processes().restart(primary_, false, false);
   cluster.run_for(15'000);
   EXPECT_FALSE(stores(follower_, "effect"));
   expect_convergence();

@@ -37,14 +37,14 @@ class Election : public testing::Test, public sim::Observer {
   }
 
   void ask(std::size_t node, std::vector<std::string> args, std::string what) {
-    asked_.emplace(cluster_.command(node, std::move(args)), std::move(what));
+    asked_.emplace(cluster_.clients().command(node, std::move(args)), std::move(what));
   }
 
   void work_for(int ms) {
     for (int i = 0; i < ms; i += 2, ++lock_) {
       const std::string lock = absl::StrCat("lock", lock_);
       for (std::size_t node = 0; node < cluster_.size(); ++node) {
-        if (!cluster_.is_up(node) || leaving_.contains(node)) continue;
+        if (!cluster_.nodes().is_up(node) || leaving_.contains(node)) continue;
         ask(node, {"INCR", "n"}, "INCR");
         ask(node, {"SET", lock, "mine", "NX"}, lock);
       }
@@ -56,14 +56,14 @@ class Election : public testing::Test, public sim::Observer {
   void stop(std::size_t node) {
     leaving_.insert(node);
     work_for(5);
-    cluster_.control(node, "n", ClientControl::HandOver{});
+    cluster_.clients().control(node, "n", ClientControl::HandOver{});
 
     work_for(50);
-    cluster_.crash(node, sim::Disk::kKept);
+    cluster_.processes().crash(node, sim::Disk::kKept);
   }
   void start(std::size_t node) {
     leaving_.erase(node);
-    cluster_.restart(node, true);
+    cluster_.processes().restart(node, true);
   }
 
   std::size_t errors() const {
@@ -88,7 +88,8 @@ TEST_F(Election, NothingIsGivenTwiceWhileOneNodeAfterTheOtherRestarts) {
     start(node);
     work_for(700);
     std::uint64_t primaries = 0;
-    for (std::size_t each = 0; each < 3; ++each) primaries += cluster_.status(each).redis_homes;
+    for (std::size_t each = 0; each < 3; ++each)
+      primaries += cluster_.inspect().status(each).redis_homes;
     EXPECT_GE(primaries, 1U);
     EXPECT_LE(primaries, cluster_.ring().partitions()) << "each has one";
   }
@@ -110,13 +111,16 @@ class PrimaryThatWasPaused : public testing::Test, public sim::Observer {
   void write_for(std::size_t node, int ms) {
     for (int i = 0; i < ms; i += 5) {
       const std::size_t number = sent_.size() + 1;
-      sent_.emplace(cluster_.command(node, {"GETSET", "k", std::to_string(number)}), number);
+      sent_.emplace(cluster_.clients().command(node, {"GETSET", "k", std::to_string(number)}),
+                    number);
       cluster_.run_for(5);
     }
   }
   std::size_t primary() {
     const std::string name =
-        cluster_.answer_now(cluster_.control(0, "k", ClientControl::FindPrimary{})).reply.text;
+        cluster_.clients()
+            .answer_now(cluster_.clients().control(0, "k", ClientControl::FindPrimary{}))
+            .reply.text;
     return static_cast<std::size_t>(name.back() - '1');
   }
 
@@ -139,22 +143,23 @@ TEST_F(PrimaryThatWasPaused, UndoesNothing) {
   write_for(0, 50);
   const std::size_t primary = this->primary();
   const std::size_t other = (primary + 1) % cluster_.size();
-  cluster_.pause(primary, 2000);
+  cluster_.nodes().pause(primary, 2000);
   write_for(other, 600);
-  cluster_.isolate(primary);
+  cluster_.network().isolate(primary);
   write_for(other, 1300);
   EXPECT_GT(last_, 150U) << "the next primary has taken over";
   cluster_.run_for(200);  // it goes on, and carries out what it finds
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   cluster_.run_for(3000);
-  EXPECT_EQ(say(cluster_.command_now(primary, {"GET", "k"})), "\"" + std::to_string(last_) + "\"");
+  EXPECT_EQ(say(cluster_.clients().command_now(primary, {"GET", "k"})),
+            "\"" + std::to_string(last_) + "\"");
 }
 
 // A primary without disk space takes deletes only. So another node takes over while there is one with more.
 class PrimaryWithoutSpace : public PrimaryThatWasPaused {
  protected:
   std::string ask(std::size_t node, std::vector<std::string> args) {
-    const std::string answer = say(cluster_.command_now(node, std::move(args)));
+    const std::string answer = say(cluster_.clients().command_now(node, std::move(args)));
     cluster_.run_for(50);
     return answer;
   }
@@ -163,23 +168,23 @@ class PrimaryWithoutSpace : public PrimaryThatWasPaused {
 TEST_F(PrimaryWithoutSpace, LetsAnotherTakeOver) {
   EXPECT_EQ(ask(0, {"INCR", "n"}), "1");
   const std::size_t first = primary();
-  cluster_.set_low_disk(first, "disk full");
+  cluster_.nodes().set_low_disk(first, "disk full");
   cluster_.run_for(1000);
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     EXPECT_EQ(ask(node, {"INCR", "n"}), std::to_string(2 + node));
   EXPECT_NE(primary(), first);
 
   const std::size_t last = primary();
-  cluster_.set_low_disk(3 - first - last, "disk full");
+  cluster_.nodes().set_low_disk(3 - first - last, "disk full");
   cluster_.run_for(100);
-  cluster_.set_low_disk(last, "disk full");
+  cluster_.nodes().set_low_disk(last, "disk full");
   cluster_.run_for(1000);
   EXPECT_EQ(primary(), last) << "nobody has more";
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     EXPECT_EQ(ask(node, {"INCR", "n"}), "MISCONF the node could not write: disk full");
     EXPECT_EQ(ask(node, {"DEL", "n"}), node == 0 ? "1" : "0");
   }
-  cluster_.set_low_disk(first, "");
+  cluster_.nodes().set_low_disk(first, "");
   cluster_.run_for(3000);  // it gets what it had refused meanwhile
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     EXPECT_EQ(ask(node, {"INCR", "n"}), std::to_string(1 + node));

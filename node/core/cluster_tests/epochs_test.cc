@@ -39,9 +39,12 @@ class Fencing : public testing::Test {
   }
 
   std::uint64_t ask(std::size_t node, std::vector<std::string> args, Level level = Level::kQuorum) {
-    return cluster_.command(node, std::move(args), 10'000, level, {}, {.durability = durability_});
+    return cluster_.clients().command(node, std::move(args), 10'000, level, {},
+                                      {.durability = durability_});
   }
-  std::string answer(std::uint64_t id) { return redis::say(cluster_.answer_now(id).reply); }
+  std::string answer(std::uint64_t id) {
+    return redis::say(cluster_.clients().answer_now(id).reply);
+  }
   std::string run(std::size_t node, std::vector<std::string> args, Level level = Level::kQuorum) {
     return answer(ask(node, std::move(args), level));
   }
@@ -49,17 +52,17 @@ class Fencing : public testing::Test {
   std::size_t start() {
     EXPECT_EQ(run(0, {"RPUSH", "jobs", "first", "second"}), "2");
     cluster_.run_for(500);
-    const auto id = cluster_.control(0, "k", ClientControl::FindPrimary{"redis0"});
-    return cluster_.ring().find(cluster_.answer_now(id).reply.text).value().value;
+    const auto id = cluster_.clients().control(0, "k", ClientControl::FindPrimary{"redis0"});
+    return cluster_.ring().find(cluster_.clients().answer_now(id).reply.text).value().value;
   }
   // The node's commands are executed, but nobody hears of them.
   void muffle(std::size_t node) {
     for (std::size_t to = 0; to < cluster_.size(); ++to)
-      if (to != node) cluster_.hold(node, to, is_not_a_query);
+      if (to != node) cluster_.network().hold(node, to, is_not_a_query);
   }
   void unmuffle(std::size_t node) {
     for (std::size_t to = 0; to < cluster_.size(); ++to)
-      if (to != node) cluster_.unclog(node, to);
+      if (to != node) cluster_.network().unclog(node, to);
   }
   void count_for(int ms, const std::vector<std::size_t>& nodes) {
     for (int i = 0; i < ms; i += 2) {
@@ -70,7 +73,7 @@ class Fencing : public testing::Test {
   void expect_each_number_once() {
     std::set<std::int64_t> numbers;
     for (const std::uint64_t id : counted_) {
-      const RedisReply reply = cluster_.answer_now(id).reply;
+      const RedisReply reply = cluster_.clients().answer_now(id).reply;
       ASSERT_FALSE(reply.is_error()) << reply.text;
       ASSERT_TRUE(numbers.insert(reply.number).second) << reply.number << " was granted twice";
     }
@@ -78,7 +81,7 @@ class Fencing : public testing::Test {
   }
   std::uint64_t change(ClientChange wanted) {
     wanted.deadline = after_ms(cluster_.now(), 5000);
-    return cluster_.change(0, std::move(wanted));
+    return cluster_.clients().change(0, std::move(wanted));
   }
 
   Durability durability_ = Durability::kOs;
@@ -101,13 +104,13 @@ TEST_P(FencingAmong, ADeposedPrimaryAcknowledgesNothing) {
   cluster_.run_for(10);
   const std::vector reads{ask(old, {"GET", "lock"}), ask(old, {"SET", "lock", "late", "NX"})};
   cluster_.run_for(10);
-  cluster_.isolate(old);
+  cluster_.network().isolate(old);
   cluster_.run_for(100);
   EXPECT_EQ(run(other, {"INCR", "n"}), "1");
   EXPECT_EQ(run(other, {"LPOP", "jobs"}), "\"first\"");
   EXPECT_EQ(run(other, {"SET", "lock", "new", "NX"}), "OK");
   unmuffle(old);
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   for (const std::uint64_t id : writes)
     EXPECT_THAT(answer(id), StartsWith("TIMEOUT the command was executed"));
   for (const std::uint64_t id : reads) EXPECT_THAT(answer(id), StartsWith("NOREPLICAS"));
@@ -120,16 +123,16 @@ TEST_P(FencingAmong, PromisesSurviveAPowerFailure) {
   muffle(old);
   const std::uint64_t stale = ask(old, {"INCR", "n"});
   cluster_.run_for(10);
-  cluster_.isolate(old);
+  cluster_.network().isolate(old);
   cluster_.run_for(100);
   ASSERT_EQ(run((old + 1) % cluster_.size(), {"INCR", "n"}), "1");
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     if (node == old) continue;
-    cluster_.crash(node, sim::Disk::kUnsyncedLost);
-    cluster_.restart(node, false);
+    cluster_.processes().crash(node, sim::Disk::kUnsyncedLost);
+    cluster_.processes().restart(node, false);
   }
   unmuffle(old);
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   EXPECT_THAT(answer(stale), HasSubstr("lost its majority"));
 }
 
@@ -138,20 +141,20 @@ TEST_P(FencingAmong, AHandOverFailsNoCommand) {
   const std::size_t old = start();
   const std::vector clients{(old + 1) % cluster_.size(), (old + 2) % cluster_.size()};
   count_for(50, clients);
-  cluster_.control(old, "k", ClientControl::HandOver{});
+  cluster_.clients().control(old, "k", ClientControl::HandOver{});
   count_for(400, clients);
   expect_each_number_once();
-  EXPECT_EQ(cluster_.status(old).redis_homes, 0U);
+  EXPECT_EQ(cluster_.inspect().status(old).redis_homes, 0U);
 }
 
 TEST_F(Fencing, APrimaryThatFrozeDuringItsQueryGrantsNothingTwice) {
   const std::size_t old = start();
-  for (const std::size_t other : {(old + 1) % 3, (old + 2) % 3}) cluster_.pause(other, 20);
+  for (const std::size_t other : {(old + 1) % 3, (old + 2) % 3}) cluster_.nodes().pause(other, 20);
   const std::uint64_t stale = ask(old, {"INCR", "n"});
   cluster_.run_for(10);
-  cluster_.pause(old, 3000);
+  cluster_.nodes().pause(old, 3000);
   cluster_.run_for(1000);
-  cluster_.give_up(old, 2010);
+  cluster_.network().give_up(old, 2010);
   cluster_.run_for(100);
   EXPECT_EQ(run((old + 1) % 3, {"INCR", "n"}), "1");
   EXPECT_EQ(answer(stale), "2");
@@ -164,47 +167,48 @@ TEST_F(Fencing, AnInterruptionWithoutASuccessorOnlyDelays) {
   cluster_.run_for(10);
   const std::uint64_t read = ask(primary, {"GET", "n"});
   cluster_.run_for(10);
-  cluster_.isolate(primary);
+  cluster_.network().isolate(primary);
   cluster_.run_for(300);
-  EXPECT_EQ(cluster_.command_reply(read), nullptr) << "the write may yet be lost";
+  EXPECT_EQ(cluster_.clients().command_reply(read), nullptr) << "the write may yet be lost";
   unmuffle(primary);
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   EXPECT_EQ(answer(write), "1");
   EXPECT_EQ(answer(read), "\"1\"");
 }
 
 TEST_F(Fencing, AQueryUsesAReplicaThatConnectedAfterItBegan) {
   const std::size_t primary = start();
-  cluster_.isolate((primary + 1) % 3);
-  cluster_.clog(primary, (primary + 2) % 3);
+  cluster_.network().isolate((primary + 1) % 3);
+  cluster_.network().clog(primary, (primary + 2) % 3);
   cluster_.run_for(100);
   const std::uint64_t id = ask(primary, {"INCR", "n"});
   cluster_.run_for(10);
-  cluster_.heal(primary, (primary + 1) % 3);
+  cluster_.network().heal(primary, (primary + 1) % 3);
   cluster_.run_for(100);
-  cluster_.crash((primary + 2) % 3, sim::Disk::kKept);
+  cluster_.processes().crash((primary + 2) % 3, sim::Disk::kKept);
   EXPECT_EQ(answer(id), "1");
 }
 
 TEST_F(Fencing, AMinorityServesLevelOneAndItsWritesMerge) {
   const std::size_t old = start();
-  cluster_.isolate(old);
+  cluster_.network().isolate(old);
   cluster_.run_for(100);
   EXPECT_THAT(run(old, {"INCR", "n"}), StartsWith("NOREPLICAS"));
   EXPECT_EQ(run(old, {"INCR", "n"}, Level::kOne), "1");
   EXPECT_EQ(run((old + 1) % 3, {"INCR", "n"}), "1");
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   cluster_.run_for(2000);
   EXPECT_EQ(run(old, {"INCR", "n"}), "3");
 }
 
 TEST_F(Fencing, TwoPrimariesThatShareOnlyAVoterSettleOnOne) {
   const std::size_t old = start();
-  cluster_.isolate(old);
+  cluster_.network().isolate(old);
   cluster_.run_for(100);
   ASSERT_EQ(run((old + 1) % 3, {"SET", "k", "v"}), "OK");
-  const std::size_t voter = (old + (cluster_.status((old + 1) % 3).redis_homes == 0 ? 1 : 2)) % 3;
-  cluster_.heal(old, voter);
+  const std::size_t voter =
+      (old + (cluster_.inspect().status((old + 1) % 3).redis_homes == 0 ? 1 : 2)) % 3;
+  cluster_.network().heal(old, voter);
   cluster_.run_for(200);
   count_for(500, {0, 1, 2});
   expect_each_number_once();
@@ -212,9 +216,9 @@ TEST_F(Fencing, TwoPrimariesThatShareOnlyAVoterSettleOnOne) {
 
 TEST_F(Fencing, LowDisksStillServeReadsAndDeletesAfterAFailover) {
   const std::size_t old = start();
-  for (std::size_t node = 0; node < 3; ++node) cluster_.set_low_disk(node, "disk full");
+  for (std::size_t node = 0; node < 3; ++node) cluster_.nodes().set_low_disk(node, "disk full");
   cluster_.run_for(500);
-  cluster_.crash(old, sim::Disk::kKept);
+  cluster_.processes().crash(old, sim::Disk::kKept);
   cluster_.run_for(100);
   EXPECT_EQ(run((old + 1) % 3, {"LLEN", "jobs"}), "2");
   EXPECT_EQ(run((old + 2) % 3, {"DEL", "jobs"}), "1");
@@ -223,7 +227,7 @@ TEST_F(Fencing, LowDisksStillServeReadsAndDeletesAfterAFailover) {
 TEST_F(Fencing, AWriteThatLowDisksDoNotConfirmNamesTheCause) {
   const std::size_t primary = start();
   for (const std::size_t node : {(primary + 1) % 3, (primary + 2) % 3})
-    cluster_.set_low_disk(node, "disk full");
+    cluster_.nodes().set_low_disk(node, "disk full");
   cluster_.run_for(500);
   const std::string reply = run(primary, {"SET", "k", "v"});
   EXPECT_THAT(reply, StartsWith("TIMEOUT"));
@@ -233,13 +237,13 @@ TEST_F(Fencing, AWriteThatLowDisksDoNotConfirmNamesTheCause) {
 TEST_F(Fencing, ALowDiskHandsOverWhenAReplicaWithSpaceReturns) {
   const std::size_t old = start();
   for (const std::size_t node : {(old + 1) % 3, (old + 2) % 3})
-    cluster_.set_low_disk(node, "disk full");
+    cluster_.nodes().set_low_disk(node, "disk full");
   cluster_.run_for(500);
   ASSERT_EQ(run(old, {"SET", "k", "v"}, Level::kOne), "OK");
-  cluster_.crash(old, sim::Disk::kKept);
+  cluster_.processes().crash(old, sim::Disk::kKept);
   cluster_.run_for(100);
   ASSERT_EQ(run((old + 1) % 3, {"LPOP", "jobs"}), "\"first\"");
-  cluster_.restart(old, true);
+  cluster_.processes().restart(old, true);
   cluster_.run_for(3000);
   EXPECT_EQ(run(old, {"GET", "k"}), "\"v\"");
   EXPECT_EQ(run(old, {"DEL", "jobs"}), "1");
@@ -247,21 +251,22 @@ TEST_F(Fencing, ALowDiskHandsOverWhenAReplicaWithSpaceReturns) {
 
 TEST_F(Fencing, ALowDiskFetchesTheMajoritysWritesBeforeItGrants) {
   const std::size_t old = start();
-  const std::size_t next = cluster_.ring().replicas(cluster_.partition_of_redis("k")).at(1).value;
+  const std::size_t next =
+      cluster_.ring().replicas(cluster_.keys().partition_of_redis("k")).at(1).value;
   ASSERT_NE(next, old);
-  cluster_.cut(old, next);
-  for (std::size_t node = 0; node < 3; ++node) cluster_.set_low_disk(node, "disk full");
+  cluster_.network().cut(old, next);
+  for (std::size_t node = 0; node < 3; ++node) cluster_.nodes().set_low_disk(node, "disk full");
   cluster_.run_for(500);
   ASSERT_EQ(run(old, {"LPOP", "jobs"}), "\"first\"");
-  cluster_.crash(old, sim::Disk::kKept);
+  cluster_.processes().crash(old, sim::Disk::kKept);
   cluster_.run_for(100);
   EXPECT_EQ(run(next, {"LPOP", "jobs"}), "\"second\"");
 }
 
 TEST_F(Fencing, ALowDiskConfirmsNoPopOfAnElementWhoseMoveItRefused) {
   const std::size_t primary = start();
-  cluster_.set_low_disk((primary + 1) % 3, "disk full");
-  cluster_.hold((primary + 2) % 3, primary, is_not_a_query);
+  cluster_.nodes().set_low_disk((primary + 1) % 3, "disk full");
+  cluster_.network().hold((primary + 2) % 3, primary, is_not_a_query);
   cluster_.run_for(100);
   ask(primary, {"LMOVE", "jobs", "taken", "LEFT", "LEFT"});
   ask(primary, {"SET", "k", "v"});  // A low disk would accept a repair that only deletes.
@@ -283,8 +288,9 @@ class FencingDuringARepair : public Fencing {
     for (int i = 0; i < 2000; ++i)
       ASSERT_EQ(run((node + 1) % 3, {"SET", std::to_string(i), std::string(1000, 'v')}), "OK");
     for (const std::size_t from : {(node + 1) % 3, (node + 2) % 3})
-      cluster_.set_link_faults(from, node, {.min_delay_us = 50'000, .max_delay_us = 50'000});
-    cluster_.heal_all();
+      cluster_.network().set_link_faults(from, node,
+                                         {.min_delay_us = 50'000, .max_delay_us = 50'000});
+    cluster_.network().heal_all();
     cluster_.run_for(500);
   }
 };
@@ -294,28 +300,29 @@ TEST_F(FencingDuringARepair, AFormerPrimaryThatRollsBackStallsNobody) {
   muffle(old);
   ask(old, {"INCR", "n"});
   cluster_.run_for(10);
-  cluster_.isolate(old);
+  cluster_.network().isolate(old);
   cluster_.run_for(100);
   unmuffle(old);
   return_far_behind(old);
   EXPECT_EQ(run((old + 1) % 3, {"INCR", "n"}), "1");
   EXPECT_EQ(run(old, {"INCR", "n"}), "2");
-  EXPECT_EQ(cluster_.status(old).rolled_back_writes, 0U) << "it is still catching up";
-  EXPECT_TRUE(
-      cluster_.run_until([&] { return cluster_.status(old).rolled_back_writes > 0; }, 300'000));
+  EXPECT_EQ(cluster_.inspect().status(old).rolled_back_writes, 0U) << "it is still catching up";
+  EXPECT_TRUE(cluster_.run_until(
+      [&] { return cluster_.inspect().status(old).rolled_back_writes > 0; }, 300'000));
 }
 
 TEST_F(FencingDuringARepair, ACommandOutlastsItsDeadlineWhileItsVoterCatchesUp) {
   const std::size_t primary = start();
-  cluster_.isolate((primary + 2) % 3);
+  cluster_.network().isolate((primary + 2) % 3);
   cluster_.run_for(100);
   return_far_behind((primary + 2) % 3);
-  cluster_.crash((primary + 1) % 3, sim::Disk::kKept);
-  const auto id =
-      cluster_.command(primary, {"INCR", "n"}, 500, Level::kQuorum, {}, {.is_patient = true});
+  cluster_.processes().crash((primary + 1) % 3, sim::Disk::kKept);
+  const auto id = cluster_.clients().command(primary, {"INCR", "n"}, 500, Level::kQuorum, {},
+                                             {.is_patient = true});
   cluster_.run_for(600);
-  ASSERT_EQ(cluster_.command_reply(id), nullptr);
-  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.command_reply(id) != nullptr; }, 300'000));
+  ASSERT_EQ(cluster_.clients().command_reply(id), nullptr);
+  ASSERT_TRUE(
+      cluster_.run_until([&] { return cluster_.clients().command_reply(id) != nullptr; }, 300'000));
   EXPECT_EQ(answer(id), "1");
 }
 
@@ -337,11 +344,11 @@ TEST_F(FencingDuringAMove, RemovingThePrimaryFailsNoCommand) {
   cluster_.run_for(1000);
   ClientChange commit;
   commit.kind = ClientChange::Kind::kCommit;
-  commit.version = cluster_.version(0);
+  commit.version = cluster_.nodes().version(0);
   change(commit);
-  for (int i = 0; i < 100 && cluster_.is_member(old); ++i)
+  for (int i = 0; i < 100 && cluster_.nodes().is_member(old); ++i)
     count_for(100, {(old + 1) % 5, (old + 2) % 5});
-  EXPECT_FALSE(cluster_.is_member(old));
+  EXPECT_FALSE(cluster_.nodes().is_member(old));
   expect_each_number_once();
 }
 
@@ -354,8 +361,9 @@ class FencingBeforeTheVote : public Fencing {
     return options;
   }
   bool has_promise(std::size_t node) {
-    return cluster_.engine(node)
-        .get(storage::Family::kMeta, storage::promise_key(cluster_.partition_of_redis("k")))
+    return cluster_.disks()
+        .engine(node)
+        .get(storage::Family::kMeta, storage::promise_key(cluster_.keys().partition_of_redis("k")))
         ->has_value();
   }
 };
@@ -378,7 +386,7 @@ class FencingInRegions : public Fencing {
 };
 
 TEST_F(FencingInRegions, AnEpochNeedsNoOtherRegion) {
-  for (const char* region : {"eu", "us"}) cluster_.isolate_region(region);
+  for (const char* region : {"eu", "us"}) cluster_.network().isolate_region(region);
   for (const std::size_t node : {0U, 2U, 4U}) {
     EXPECT_EQ(run(node, {"INCR", "n"}, Level::kLocal), "1");
     EXPECT_EQ(run(node, {"GET", "n"}, Level::kLocal), "\"1\"");
@@ -387,20 +395,21 @@ TEST_F(FencingInRegions, AnEpochNeedsNoOtherRegion) {
 
 TEST_F(FencingInRegions, QuorumLeavesARegionWithoutAMajority) {
   start();
-  cluster_.cut(0, 1);
+  cluster_.network().cut(0, 1);
   cluster_.run_for(100);
   count_for(20, {0, 1});
   expect_each_number_once();
-  EXPECT_NE(cluster_.site(cluster_.answer_now(ask(0, {"INCR", "n"})).at.value), "eu");
+  EXPECT_NE(cluster_.regions().site(cluster_.clients().answer_now(ask(0, {"INCR", "n"})).at.value),
+            "eu");
 }
 
 TEST_F(FencingInRegions, LowDisksServeQuorumReadsOfWritesThatTheyRefused) {
   start();
-  for (const std::size_t node : {0U, 1U}) cluster_.set_low_disk(node, "disk full");
+  for (const std::size_t node : {0U, 1U}) cluster_.nodes().set_low_disk(node, "disk full");
   cluster_.run_for(500);
   ASSERT_EQ(run(2, {"SET", "k", "v"}), "OK");
   EXPECT_EQ(run(0, {"GET", "k"}), "\"v\"");
-  for (const std::size_t node : {2U, 3U, 4U}) cluster_.set_low_disk(node, "disk full");
+  for (const std::size_t node : {2U, 3U, 4U}) cluster_.nodes().set_low_disk(node, "disk full");
   cluster_.run_for(500);
   EXPECT_EQ(run(0, {"GET", "k"}), "\"v\"");
   EXPECT_EQ(run(0, {"DEL", "k"}), "1");
@@ -409,7 +418,7 @@ TEST_F(FencingInRegions, LowDisksServeQuorumReadsOfWritesThatTheyRefused) {
 TEST_F(FencingInRegions, QuorumNeedsThePinnedRegionsMajority) {
   change({.kind = ClientChange::Kind::kPin, .deadline = {}, .pin = {"redis0", "eu"}});
   cluster_.run_for(2000);
-  cluster_.crash(1, sim::Disk::kKept);
+  cluster_.processes().crash(1, sim::Disk::kKept);
   cluster_.run_for(1000);
   for (const std::size_t node : {0U, 2U})
     EXPECT_THAT(run(node, {"INCR", "n"}), StartsWith("NOREPLICAS QUORUM needs a majority"));

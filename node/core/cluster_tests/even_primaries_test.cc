@@ -31,7 +31,7 @@ class CountingCluster : public sim::Cluster {
   explicit CountingCluster(const sim::ClusterOptions& all, Level level = Level::kQuorum)
       : Cluster(all), level_(level) {
     for (int i = 0; i < 2000; ++i)
-      keys_.emplace(partition_of_redis(std::to_string(i)), std::to_string(i));
+      keys_.emplace(keys().partition_of_redis(std::to_string(i)), std::to_string(i));
     run_for(4000);
   }
 
@@ -40,12 +40,12 @@ class CountingCluster : public sim::Cluster {
     std::map<std::string, std::vector<std::uint64_t>> asked;
     for (const auto& [partition, key] : keys_)
       for (std::size_t node = 0; node < size(); ++node)
-        if (is_up(node) && is_member(node))
-          asked[key].push_back(command(node, {"INCR", key}, 10'000, level_));
+        if (nodes().is_up(node) && nodes().is_member(node))
+          asked[key].push_back(clients().command(node, {"INCR", key}, 10'000, level_));
     for (const auto& [key, ids] : asked) {
       std::set<std::int64_t> given, expected;
       for (const std::uint64_t id : ids) {
-        const RedisReply reply = answer_now(id).reply;
+        const RedisReply reply = clients().answer_now(id).reply;
         EXPECT_FALSE(reply.is_error()) << reply.text;
         given.insert(reply.number);
         expected.insert(++values_[key]);
@@ -56,16 +56,17 @@ class CountingCluster : public sim::Cluster {
 
   void restart_after_failover(std::size_t node) {
     run_for(500);
-    crash(node, sim::Disk::kKept);
+    processes().crash(node, sim::Disk::kKept);
     run_for(1000);
     count();
-    restart(node, true);
+    processes().restart(node, true);
     run_for(1000);
   }
 
   std::vector<std::uint64_t> primaries() const {
     std::vector<std::uint64_t> counts(size());
-    for (std::size_t node = 0; node < size(); ++node) counts[node] = status(node).redis_homes;
+    for (std::size_t node = 0; node < size(); ++node)
+      counts[node] = inspect().status(node).redis_homes;
     return counts;
   }
 
@@ -93,18 +94,18 @@ TEST(EvenPrimaries, ReturnWithinThirtySecondsOfARollingRestart) {
 TEST(EvenPrimaries, AHandoverUnderLoadFailsAndRepeatsNoCommand) {
   for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll}) {
     CountingCluster cluster(CountingCluster::options(3, 4), level);
-    cluster.set_low_disk(2, "disk full");
+    cluster.nodes().set_low_disk(2, "disk full");
     cluster.run_for(500);
-    for (int i = 0; i < 50; ++i) cluster.command_now(0, {"GET", std::to_string(i)});
+    for (int i = 0; i < 50; ++i) cluster.clients().command_now(0, {"GET", std::to_string(i)});
     ASSERT_EQ(cluster.primaries()[2], 0U);
-    cluster.set_low_disk(2, "");
-    cluster.set_faults({.min_delay_us = 1000, .max_delay_us = 5000});
+    cluster.nodes().set_low_disk(2, "");
+    cluster.network().set_faults({.min_delay_us = 1000, .max_delay_us = 5000});
     cluster.run_for(1000);
     for (const Instant end = after_ms(cluster.now(), 5000); cluster.now() < end && !HasFailure();)
       cluster.count();
     EXPECT_THAT(cluster.primaries(), UnorderedElementsAre(1, 1, 2));
     for (std::size_t node = 0; node < 3; ++node)
-      EXPECT_EQ(cluster.status(node).rolled_back_writes, 0U);
+      EXPECT_EQ(cluster.inspect().status(node).rolled_back_writes, 0U);
   }
 }
 
@@ -116,13 +117,13 @@ TEST(EvenPrimaries, NewNodesGetTheirShareWithinThirtySecondsOfTheJoin) {
   ClientChange change;
   change.deadline = after_ms(cluster.now(), 10'000);
   change.change.adds = {{"n4", "", "n4:1", "n4:2"}, {"n5", "", "n5:1", "n5:2"}};
-  cluster.change(0, change);
+  cluster.clients().change(0, change);
   cluster.run_for(1000);
   change.kind = ClientChange::Kind::kCommit;
-  change.version = cluster.version(0);
-  cluster.change(0, change);
-  ASSERT_TRUE(
-      cluster.run_until([&] { return cluster.is_member(4) && cluster.is_settled(); }, 120'000));
+  change.version = cluster.nodes().version(0);
+  cluster.clients().change(0, change);
+  ASSERT_TRUE(cluster.run_until(
+      [&] { return cluster.nodes().is_member(4) && cluster.inspect().is_settled(); }, 120'000));
   cluster.count();
   cluster.run_for(29'000);
   EXPECT_THAT(cluster.primaries(), UnorderedElementsAre(12, 13, 13, 13, 13));
@@ -135,12 +136,12 @@ TEST(EvenPrimaries, EachRegionSpreadsItsOwn) {
   options.regions = {"eu", "eu", "us", "us"};
   options.region_delay_us = 50'000;
   CountingCluster cluster(options);
-  cluster.crash(0, sim::Disk::kKept);
+  cluster.processes().crash(0, sim::Disk::kKept);
   cluster.run_for(1000);
   for (int i = 0; i < 200; ++i)
     for (const std::size_t node : {1U, 2U})
-      cluster.command_now(node, {"SET", std::to_string(i), "v"});
-  cluster.restart(0, true);
+      cluster.clients().command_now(node, {"SET", std::to_string(i), "v"});
+  cluster.processes().restart(0, true);
   EXPECT_THAT(cluster.primaries(), testing::ElementsAre(0, 8, 4, 4));
   cluster.run_for(30'000);
   EXPECT_THAT(cluster.primaries(), testing::Each(4));
@@ -150,10 +151,10 @@ TEST(EvenPrimaries, AnOwnerThatReachesFewerReplicasWaits) {
   CountingCluster cluster(CountingCluster::options(3, 1));
   const std::size_t owner = cluster.replica_at(0);
   cluster.restart_after_failover(owner);
-  cluster.cut(owner, cluster.replica_at(2));
+  cluster.network().cut(owner, cluster.replica_at(2));
   cluster.run_for(30'000);
   EXPECT_EQ(cluster.primaries()[owner], 0U);
-  cluster.heal_all();
+  cluster.network().heal_all();
   cluster.run_for(30'000);
   EXPECT_EQ(cluster.primaries()[owner], 1U);
 }
@@ -163,15 +164,16 @@ TEST(EvenPrimaries, ACommandInFlightDoesNotReelectAnOwnerThatIsLowOnDisk) {
   const std::size_t owner = cluster.replica_at(0);
   const std::size_t with_space = cluster.replica_at(2);
   cluster.count();
-  cluster.set_low_disk(cluster.replica_at(1), "disk full");
+  cluster.nodes().set_low_disk(cluster.replica_at(1), "disk full");
   cluster.run_for(1000);
   ASSERT_EQ(cluster.primaries()[owner], 1U);
 
   // The forwarded command and the owner's resignation cross on the network.
-  cluster.set_faults({.min_delay_us = 20'000, .max_delay_us = 21'000});
-  cluster.set_low_disk(owner, "disk full");
-  const std::uint64_t id = cluster.command(with_space, {"SET", "k", "v"}, 10'000, Level::kOne);
-  EXPECT_EQ(cluster.answer_now(id).reply.text, "OK");
+  cluster.network().set_faults({.min_delay_us = 20'000, .max_delay_us = 21'000});
+  cluster.nodes().set_low_disk(owner, "disk full");
+  const std::uint64_t id =
+      cluster.clients().command(with_space, {"SET", "k", "v"}, 10'000, Level::kOne);
+  EXPECT_EQ(cluster.clients().answer_now(id).reply.text, "OK");
   cluster.run_for(2000);
   EXPECT_EQ(cluster.primaries()[owner], 0U);
   EXPECT_EQ(cluster.primaries()[with_space], 1U);
@@ -182,13 +184,14 @@ TEST(EvenPrimaries, AnOwnerThatLacksWritesWaits) {
   const std::size_t owner = cluster.replica_at(0);
   cluster.restart_after_failover(owner);
   for (const std::size_t place : {1U, 2U})
-    cluster.hold(cluster.replica_at(place), owner, [](const Message& message) {
+    cluster.network().hold(cluster.replica_at(place), owner, [](const Message& message) {
       return is_push(message) || is_anti_entropy(message);
     });
   cluster.count();
   cluster.run_for(30'000);
   EXPECT_EQ(cluster.primaries()[owner], 0U);
-  for (const std::size_t place : {1U, 2U}) cluster.unclog(cluster.replica_at(place), owner);
+  for (const std::size_t place : {1U, 2U})
+    cluster.network().unclog(cluster.replica_at(place), owner);
   cluster.run_for(30'000);
   EXPECT_EQ(cluster.primaries()[owner], 1U);
   cluster.count();

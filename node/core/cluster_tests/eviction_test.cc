@@ -35,11 +35,11 @@ class SizeLimit : public testing::TestWithParam<bool> {
   }
 
   void limit(std::uint64_t max_bytes, Eviction eviction) {
-    cluster_.set_size_limit(max_bytes, eviction);
+    cluster_.nodes().set_size_limit(max_bytes, eviction);
     cluster_.run_for(600);
   }
   std::string run(std::size_t node, std::vector<std::string> args) {
-    return redis::say(cluster_.command_now(node, std::move(args)));
+    return redis::say(cluster_.clients().command_now(node, std::move(args)));
   }
   std::string set(std::size_t node, const std::string& key, int seconds = 0) {
     std::vector<std::string> args{"SET", key, std::string(1000, 'v')};
@@ -66,8 +66,9 @@ class SizeLimit : public testing::TestWithParam<bool> {
   std::uint64_t sum(std::uint64_t redis::DatabaseStatus::*figure) const {
     std::uint64_t all = 0;
     for (std::size_t node = 0; node < cluster_.size(); ++node) {
-      if (!cluster_.is_up(node)) continue;
-      for (const auto& [name, database] : cluster_.status(node).databases) all += database.*figure;
+      if (!cluster_.nodes().is_up(node)) continue;
+      for (const auto& [name, database] : cluster_.inspect().status(node).databases)
+        all += database.*figure;
     }
     return all;
   }
@@ -85,7 +86,9 @@ class SizeLimit : public testing::TestWithParam<bool> {
   }
   std::size_t primary_of(const std::string& key) {
     const std::string id =
-        cluster_.answer_now(cluster_.control(1, key, ClientControl::FindPrimary{})).reply.text;
+        cluster_.clients()
+            .answer_now(cluster_.clients().control(1, key, ClientControl::FindPrimary{}))
+            .reply.text;
     return cluster_.ring().find(id).value().value;
   }
 
@@ -122,7 +125,7 @@ TEST_P(SizeLimit, WritesKeepTheCountThatReadingAllKeysGives) {
       run(rng.below(3), commands[rng.below(commands.size())]);
     }
     cluster_.run_for(2000);
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.is_quiet(); }, 30'000));
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.inspect().is_quiet(); }, 30'000));
     cluster_.run_for(5000);  // garbage collection goes on in several rounds
     const std::uint64_t kept = settled();
     EXPECT_GT(kept, 10'000U);
@@ -136,7 +139,7 @@ TEST_P(SizeLimit, WritesKeepTheCountThatReadingAllKeysGives) {
 // They stay on the disk while a replica is down.
 TEST_P(SizeLimit, ExpiredKeysDoNotCount) {
   limit(kNoLimit, Eviction::kNone);
-  cluster_.crash(2, sim::Disk::kKept);
+  cluster_.processes().crash(2, sim::Disk::kKept);
   fill(0, "lasting", 5);
   const std::uint64_t lasting = settled();
   fill(0, "brief", 50, 5);
@@ -167,8 +170,8 @@ TEST_P(SizeLimit, KeysThatAreOnlyReadAtAnyNodeStay) {
   EXPECT_EQ(left_of("cold", 30), 0);
   EXPECT_EQ(left_of("new29:", 10), 10);
   EXPECT_THAT(settled(), testing::AllOf(testing::Le(kLimit), testing::Gt(kLimit * 9 / 10)));
-  EXPECT_TRUE(cluster_.run_until([&] { return cluster_.is_quiet(); }, 20'000))
-      << cluster_.difference();
+  EXPECT_TRUE(cluster_.run_until([&] { return cluster_.inspect().is_quiet(); }, 20'000))
+      << cluster_.inspect().difference();
 }
 
 TEST_P(SizeLimit, VolatilePoliciesSpareKeysWithoutATimeToLive) {
@@ -213,8 +216,8 @@ TEST_P(SizeLimit, ALowerLimitEvictsWithoutAWrite) {
   cluster_.run_for(1000);
   fill(0, "new", 20);
   for (std::size_t node = 0; node < 3; ++node) {
-    cluster_.crash(node, sim::Disk::kKept);
-    cluster_.restart(node, true);
+    cluster_.processes().crash(node, sim::Disk::kKept);
+    cluster_.processes().restart(node, true);
   }
   limit(kLimit, Eviction::kAllKeysLru);
   cluster_.run_for(3000);
@@ -228,20 +231,21 @@ TEST_P(SizeLimit, WritersCannotOutrunEviction) {
   std::vector<std::uint64_t> requests;
   requests.reserve(1500);
   for (std::size_t i = 0; i < 1500; ++i)
-    requests.push_back(
-        cluster_.command(i % 3, {"SET", absl::StrCat("k", i), std::string(1000, 'v')}, 5000));
+    requests.push_back(cluster_.clients().command(
+        i % 3, {"SET", absl::StrCat("k", i), std::string(1000, 'v')}, 5000));
   std::uint64_t most = 0;
   std::size_t answered = 0;
   ASSERT_TRUE(cluster_.run_until(
       [&] {
         most = std::max(most, used());
-        while (answered < requests.size() && cluster_.command_reply(requests[answered]) != nullptr)
+        while (answered < requests.size() &&
+               cluster_.clients().command_reply(requests[answered]) != nullptr)
           ++answered;
         return answered == requests.size();
       },
       10'000));
   for (const std::uint64_t request : requests)
-    ASSERT_EQ(redis::say(cluster_.command_reply(request)->reply), "OK");
+    ASSERT_EQ(redis::say(cluster_.clients().command_reply(request)->reply), "OK");
   EXPECT_LE(most, kLimit + kLimit / 8);
 }
 
@@ -264,16 +268,16 @@ TEST_P(SizeLimit, TheNextPrimaryGoesOnAndNoEvictedKeyReturns) {
   cluster_.run_for(500);
   for (int i = 0; i < 3; ++i) run(first, {"GET", absl::StrCat("{a}hot", i)});
   cluster_.run_for(500);
-  cluster_.crash(first, sim::Disk::kKept);
+  cluster_.processes().crash(first, sim::Disk::kKept);
   cluster_.run_for(2000);
   const int room = GetParam() ? 98 : 49;
   fill(next, "{a}new", room - 10);
   EXPECT_EQ(left_of("{a}hot", 3, next), 3) << "only the last primary has seen them read";
   const int old = left_of("{a}old", 20, next);
   EXPECT_LT(old, 10);
-  cluster_.restart(first, true);
-  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.is_quiet(); }, 30'000))
-      << cluster_.difference();
+  cluster_.processes().restart(first, true);
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.inspect().is_quiet(); }, 30'000))
+      << cluster_.inspect().difference();
   EXPECT_EQ(left_of("{a}old", 20, first), old);
   EXPECT_LE(settled(), kLimit);
 }
@@ -281,18 +285,18 @@ TEST_P(SizeLimit, TheNextPrimaryGoesOnAndNoEvictedKeyReturns) {
 // Each side fills the database, and neither rejects the writes of the other afterwards.
 TEST_P(SizeLimit, ReplicatedWritesAreNeverRejected) {
   limit(kLimit, Eviction::kNone);
-  cluster_.isolate(0);
+  cluster_.network().isolate(0);
   cluster_.run_for(2000);
   fill(0, "here", 70);
   fill(1, "there", 70);
-  cluster_.heal_all();
-  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.is_quiet(); }, 30'000));
+  cluster_.network().heal_all();
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.inspect().is_quiet(); }, 30'000));
   EXPECT_EQ(left_of("here", 70, 2) + left_of("there", 70, 0), 140);
   EXPECT_GT(settled(), kLimit);
   EXPECT_EQ(set(2, "more"), redis::kOutOfMemory);
   limit(kLimit, Eviction::kAllKeysLru);
   EXPECT_LE(settled(), kLimit);
-  EXPECT_TRUE(cluster_.run_until([&] { return cluster_.is_quiet(); }, 30'000));
+  EXPECT_TRUE(cluster_.run_until([&] { return cluster_.inspect().is_quiet(); }, 30'000));
 }
 
 }  // namespace

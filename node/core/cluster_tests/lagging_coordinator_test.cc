@@ -28,7 +28,7 @@ sim::ClusterOptions one_partition() {
 std::string journal_of(const sim::Cluster& cluster) {
   std::set<std::string> lost;
   for (std::size_t node = 0; node < cluster.size(); ++node)
-    for (const NotedConflict& entry : cluster.conflicts(node))
+    for (const NotedConflict& entry : cluster.inspect().conflicts(node))
       lost.insert(entry.conflict.lost.value.value_or("(delete)"));
   return absl::StrJoin(lost, " ");
 }
@@ -40,14 +40,14 @@ class LaggingCoordinator : public testing::Test {
   // From now on `lagging_` gets no writes of the others, but still their answers.
   void lag() {
     for (const std::size_t from : {current_, third_})
-      cluster_.hold(from, lagging_, [](const Message& message) {
+      cluster_.network().hold(from, lagging_, [](const Message& message) {
         return is_push(message) || is_anti_entropy(message) ||
                std::holds_alternative<Repair>(message.body);
       });
   }
   void converge() {
-    for (const std::size_t from : {current_, third_}) cluster_.unclog(from, lagging_);
-    cluster_.heal_all();
+    for (const std::size_t from : {current_, third_}) cluster_.network().unclog(from, lagging_);
+    cluster_.network().heal_all();
     cluster_.run_for(5000);
   }
 
@@ -70,11 +70,12 @@ class LaggingCoordinator : public testing::Test {
 
   absl::StatusCode attempt(std::size_t node, const std::string& key,
                            std::optional<std::string> value, sim::WriteOptions options = {}) {
-    return cluster_.write_now(node, key, std::move(value), std::move(options)).code;
+    return cluster_.clients().write_now(node, key, std::move(value), std::move(options)).code;
   }
   void write(std::size_t node, const std::string& key, std::optional<std::string> value,
              sim::WriteOptions options = {}) {
-    EXPECT_EQ(cluster_.write_now(node, key, std::move(value), std::move(options)).message, "")
+    EXPECT_EQ(cluster_.clients().write_now(node, key, std::move(value), std::move(options)).message,
+              "")
         << key;
   }
   // Writes at ONE, and returns the error message.
@@ -83,13 +84,13 @@ class LaggingCoordinator : public testing::Test {
     sim::WriteOptions options = at(Level::kOne);
     options.after = session_.hlc;
     options.session = needs_of(session_, Partition{0});
-    const WriteResult result = cluster_.write_now(node, key, std::move(value), options);
+    const WriteResult result = cluster_.clients().write_now(node, key, std::move(value), options);
     session_ = decode_session(session_after_write(session_, Partition{0}, result)).value();
     return result.message;
   }
 
   ReadItem item(const std::string& key) {
-    return cluster_.read_now(current_, key, Level::kAll).items.at(0);
+    return cluster_.clients().read_now(current_, key, Level::kAll).items.at(0);
   }
   std::string values(const std::string& key) {
     std::set<std::string> all;
@@ -119,8 +120,9 @@ TEST_F(LaggingCoordinator, ADeleteRemovesAnAcknowledgedWrite) {
 
 TEST_F(LaggingCoordinator, ADeleteAtAllRemovesWhatOneReplicaHolds) {
   lag();
-  cluster_.cut(current_, third_);
-  cluster_.set_link_faults(third_, lagging_, {.min_delay_us = 50'000, .max_delay_us = 50'000});
+  cluster_.network().cut(current_, third_);
+  cluster_.network().set_link_faults(third_, lagging_,
+                                     {.min_delay_us = 50'000, .max_delay_us = 50'000});
   write(third_, "siblings:k", "5", at(Level::kOne));
   write(lagging_, "siblings:k", std::nullopt, at(Level::kAll));
   converge();
@@ -138,7 +140,7 @@ TEST_F(LaggingCoordinator, ADeleteAtOneRemovesWhatItsSessionHasSeen) {
 }
 
 TEST_F(LaggingCoordinator, InAPartitionOnlyASessionsNumbersAreRejectedAsStale) {
-  cluster_.isolate(lagging_);
+  cluster_.network().isolate(lagging_);
   cluster_.run_for(3000);
   in_session(current_, "register:k", "5");
   in_session(current_, "counter:k", "5");
@@ -152,10 +154,10 @@ TEST_F(LaggingCoordinator, InAPartitionOnlyASessionsNumbersAreRejectedAsStale) {
 TEST_F(LaggingCoordinator, ADeletedCounterStartsAtZeroWhereTheDeleteHasNotArrived) {
   lag();
   write(current_, "counter:k", "5");
-  cluster_.clog(lagging_, current_);
+  cluster_.network().clog(lagging_, current_);
   write(lagging_, "counter:k", std::nullopt);
   write(current_, "counter:k", "1");
-  cluster_.unclog(lagging_, current_);
+  cluster_.network().unclog(lagging_, current_);
   converge();
   EXPECT_EQ(values("counter:k"), "1");
 }
@@ -210,19 +212,21 @@ TEST_F(LaggingCoordinator, IfCurrentCreatesAKeyThatWasReadAsAbsent) {
 
 TEST_F(LaggingCoordinator, WithoutAnswersOnlyPlainLwwWritesAreMade) {
   for (const std::size_t to : {current_, third_})
-    cluster_.hold(lagging_, to, [](const Message& message) {
+    cluster_.network().hold(lagging_, to, [](const Message& message) {
       return std::holds_alternative<WriteQuery>(message.body);
     });
   write(lagging_, "k", "v");
   write(lagging_, "k", std::nullopt);
-  EXPECT_EQ(cluster_.write_now(lagging_, "siblings:k", std::nullopt).outcome, Outcome::kNotApplied);
+  EXPECT_EQ(cluster_.clients().write_now(lagging_, "siblings:k", std::nullopt).outcome,
+            Outcome::kNotApplied);
   EXPECT_EQ(attempt(lagging_, "k", "v", when(Condition::kAbsent)), absl::StatusCode::kUnavailable);
 }
 
 TEST_F(LaggingCoordinator, SequentialOverwritesAreNoLostWrites) {
   for (const std::size_t from : {current_, third_})
-    cluster_.set_link_faults(from, lagging_, {.min_delay_us = 5'000, .max_delay_us = 9'000});
-  cluster_.set_wall_offset(third_, 40);  // so that some writes are ordered again
+    cluster_.network().set_link_faults(from, lagging_,
+                                       {.min_delay_us = 5'000, .max_delay_us = 9'000});
+  cluster_.clocks().set_wall_offset(third_, 40);  // so that some writes are ordered again
   Rng rng(1);
   for (const std::string key : {"k", "register:k"})
     for (int i = 0; i < 200; ++i) write(rng.next() % 3, key, absl::StrCat(i));
@@ -242,15 +246,15 @@ TEST_F(LaggingCoordinator, AValueThatWasPutTwiceIsNoLostWrite) {
 
 TEST_F(LaggingCoordinator, AStalledFirstAttemptDoesNotReplaceWhatFollowedItsRetry) {
   lag();
-  for (const std::size_t to : {current_, third_}) cluster_.clog(lagging_, to);
+  for (const std::size_t to : {current_, third_}) cluster_.network().clog(lagging_, to);
   sim::WriteOptions options;
   options.request_id = "first";
   options.is_first_attempt = true;
-  cluster_.write(lagging_, "register:k", "first", options);
+  cluster_.clients().write(lagging_, "register:k", "first", options);
   options.is_first_attempt = false;
   write(current_, "register:k", "first", options);
   write(current_, "register:k", "second");
-  for (const std::size_t to : {current_, third_}) cluster_.unclog(lagging_, to);
+  for (const std::size_t to : {current_, third_}) cluster_.network().unclog(lagging_, to);
   cluster_.run_for(50);
   converge();
   EXPECT_EQ(values("register:k"), "second");
@@ -276,11 +280,11 @@ TEST_F(LaggingCoordinator, AWriteThatLosesToAStaleTokenStaysListed) {
 }
 
 TEST_F(LaggingCoordinator, AWriteThatOnlyAnUncountedReplicaHeldStaysListed) {
-  for (const std::size_t to : {current_, third_}) cluster_.clog(lagging_, to);
+  for (const std::size_t to : {current_, third_}) cluster_.network().clog(lagging_, to);
   write(lagging_, "k", "lost", at(Level::kOne));
   cluster_.run_for(5);
   write(current_, "k", "winner");
-  for (const std::size_t to : {current_, third_}) cluster_.unclog(lagging_, to);
+  for (const std::size_t to : {current_, third_}) cluster_.network().unclog(lagging_, to);
   converge();
   EXPECT_EQ(journal_of(cluster_), "lost");
 }
@@ -296,10 +300,10 @@ TEST(ReusedKeys, AnExpiredRedisKeyThatIsWrittenAgainIsNoConflict) {
         {"INCR", "count"},         {"ZADD", "sorted", value, "member"},
         {"RPUSH", "list", value},  {"XADD", "stream", "*", "field", value}};
     for (const std::vector<std::string>& command : commands) {
-      cluster.command_now(0, command);
-      ASSERT_EQ(
-          redis::say(cluster.command_now(0, {"PEXPIRE", command[1], round < 5 ? "20" : "900000"})),
-          "1");
+      cluster.clients().command_now(0, command);
+      ASSERT_EQ(redis::say(cluster.clients().command_now(
+                    0, {"PEXPIRE", command[1], round < 5 ? "20" : "900000"})),
+                "1");
     }
     cluster.run_for(round == 2 ? 1500 : 30);
   }

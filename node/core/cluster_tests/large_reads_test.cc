@@ -22,17 +22,18 @@ class LargeReads : public ::testing::Test {
     options.core.are_replies_full = [this](bool, std::size_t) { return are_buffers_full_; };
     cluster_.emplace(options);
     cluster_->run_for(5000);
-    ASSERT_EQ(cluster_->write_now(0, "large", value_).outcome, Outcome::kApplied);
+    ASSERT_EQ(cluster_->clients().write_now(0, "large", value_).outcome, Outcome::kApplied);
     cluster_->run_for(1000);
   }
   Ids read_many(std::size_t node, Level level, const std::optional<Clock>& session = {}) {
     Ids ids(20);
-    for (std::uint64_t& id : ids) id = cluster_->read(node, "large", level, 1000, session);
+    for (std::uint64_t& id : ids)
+      id = cluster_->clients().read(node, "large", level, 1000, session);
     return ids;
   }
   std::ptrdiff_t ended(const Ids& ids, absl::StatusCode code = absl::StatusCode::kOk) {
     return std::ranges::count_if(ids, [&](std::uint64_t id) {
-      const ClientReadReply* const reply = cluster_->read_reply(id);
+      const ClientReadReply* const reply = cluster_->clients().read_reply(id);
       return reply != nullptr && reply->code == code &&
              (code != absl::StatusCode::kOk || reply->items.at(0).versions.at(0).value == value_);
     });
@@ -48,7 +49,7 @@ TEST_F(LargeReads, OnlyAWindowOfValuesIsOnItsWayAlsoToANodeWithoutAReplica) {
     begin(4);
     std::vector<int> values(4);
     for (std::size_t from = 0; from < 4; ++from)
-      cluster_->hold(from, node, [&values, from](const Message& message) {
+      cluster_->network().hold(from, node, [&values, from](const Message& message) {
         const auto* const reply = std::get_if<ReadReply>(&message.body);
         const bool has_value = reply != nullptr && !reply->object.versions.empty();
         values[from] += has_value ? 1 : 0;
@@ -57,8 +58,8 @@ TEST_F(LargeReads, OnlyAWindowOfValuesIsOnItsWayAlsoToANodeWithoutAReplica) {
     const Ids ids = read_many(node, Level::kQuorum);
     cluster_->run_for(30);
     EXPECT_EQ(std::ranges::max(values), 2) << node;
-    EXPECT_EQ(cluster_->resource_use(node).reads, 20U);
-    for (std::size_t from = 0; from < 4; ++from) cluster_->unclog(from, node);
+    EXPECT_EQ(cluster_->inspect().resource_use(node).reads, 20U);
+    for (std::size_t from = 0; from < 4; ++from) cluster_->network().unclog(from, node);
     cluster_->run_for(100);
     EXPECT_EQ(ended(ids), 20) << node;
   }
@@ -69,17 +70,17 @@ TEST_F(LargeReads, ScansTakeTurnsToo) {
     begin(4);
     int values = 0;
     for (std::size_t from = 0; from < 4; ++from)
-      cluster_->hold(from, node, [&values](const Message& message) {
+      cluster_->network().hold(from, node, [&values](const Message& message) {
         const auto* const reply = std::get_if<ScanChunkReply>(&message.body);
         return reply != nullptr && !reply->items.empty() && ++values > 0;
       });
     const ClientScan scan{
         0, Partition{0}, "", "", 10, 1000, Level::kQuorum, after_ms(cluster_->now(), 1000)};
     Ids ids(20);
-    for (std::uint64_t& id : ids) id = cluster_->scan(node, scan);
+    for (std::uint64_t& id : ids) id = cluster_->clients().scan(node, scan);
     cluster_->run_for(30);
     EXPECT_THAT(values, ::testing::AnyOf(2, 4)) << "two from each replica that is asked";
-    for (std::size_t from = 0; from < 4; ++from) cluster_->unclog(from, node);
+    for (std::size_t from = 0; from < 4; ++from) cluster_->network().unclog(from, node);
     cluster_->run_for(100);
     EXPECT_EQ(ended(ids), 20) << node;
   }
@@ -87,9 +88,9 @@ TEST_F(LargeReads, ScansTakeTurnsToo) {
 
 TEST_F(LargeReads, ASilentReplicaHoldsUpOnlyTheLevelThatNeedsIt) {
   begin(3);
-  cluster_->block(2, 0, true);
+  cluster_->network().block(2, 0, true);
   const Ids all = read_many(0, Level::kAll);
-  const Ids scan{cluster_->scan(0, Partition{0}, Level::kAll, 10, 1000)};
+  const Ids scan{cluster_->clients().scan(0, Partition{0}, Level::kAll, 10, 1000)};
   const Ids quorum = read_many(0, Level::kQuorum);
   const Ids one = read_many(0, Level::kOne);
   cluster_->run_for(700);
@@ -103,8 +104,8 @@ TEST_F(LargeReads, ASilentReplicaHoldsUpOnlyTheLevelThatNeedsIt) {
 
 TEST_F(LargeReads, AStaleSessionGivesUpItsTurn) {
   begin(3);
-  cluster_->isolate(0);
-  const Clock session{cluster_->write_now(1, "large", value_).dot};
+  cluster_->network().isolate(0);
+  const Clock session{cluster_->clients().write_now(1, "large", value_).dot};
   cluster_->run_for(100);
   const Ids stale = read_many(0, Level::kOne, session);
   const Ids plain = read_many(0, Level::kOne);
@@ -115,16 +116,16 @@ TEST_F(LargeReads, AStaleSessionGivesUpItsTurn) {
 
   const Ids healed = read_many(0, Level::kOne, session);
   cluster_->run_for(30);
-  cluster_->heal_all();
+  cluster_->network().heal_all();
   cluster_->run_for(1000);
   EXPECT_EQ(ended(healed), 20);
 }
 
 TEST_F(LargeReads, ASessionThatWaitsForSilentReplicasLetsOthersPass) {
   begin(3);
-  for (const std::size_t other : {1U, 2U}) cluster_->block(other, 0, true);
-  const Clock session{cluster_->write_now(1, "large", value_).dot};
-  for (int i = 0; i < 2; ++i) cluster_->read(0, "large", Level::kOne, 30'000, session);
+  for (const std::size_t other : {1U, 2U}) cluster_->network().block(other, 0, true);
+  const Clock session{cluster_->clients().write_now(1, "large", value_).dot};
+  for (int i = 0; i < 2; ++i) cluster_->clients().read(0, "large", Level::kOne, 30'000, session);
   cluster_->run_for(700);
   const Ids plain = read_many(0, Level::kOne);
   cluster_->run_for(1000);
@@ -135,7 +136,7 @@ TEST_F(LargeReads, FullBuffersSlowThemAndNoSmallRead) {
   begin(3);
   are_buffers_full_ = true;
   const Ids ids = read_many(0, Level::kOne);
-  EXPECT_EQ(cluster_->read_now(0, "small", Level::kOne).code, absl::StatusCode::kOk);
+  EXPECT_EQ(cluster_->clients().read_now(0, "small", Level::kOne).code, absl::StatusCode::kOk);
   cluster_->run_for(30);
   EXPECT_THAT(ended(ids), ::testing::AnyOf(4, 5)) << "16 MB a second";
   are_buffers_full_ = false;

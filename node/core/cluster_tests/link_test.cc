@@ -40,7 +40,7 @@ class Link : public testing::Test, public sim::Observer {
     if (heard == nullptr) return;
     const auto* group = std::get_if<Group>(&heard->message.body);
     if (group != nullptr) group_sizes_.insert(deltas_in(*group).size());
-    if (cluster_->site(heard->from.value) == cluster_->site(node)) return;
+    if (cluster_->regions().site(heard->from.value) == cluster_->regions().site(node)) return;
     if (group != nullptr) pushed_ += deltas_in(*group).size();
     if (const auto* page = std::get_if<SyncPage>(&heard->message.body))
       paged_ += page->items.size();
@@ -61,26 +61,28 @@ class Link : public testing::Test, public sim::Observer {
     for (std::int64_t gone = 0; gone < ms; gone += 10) {
       for (const std::size_t node : nodes)
         for (int i = 0; i < each; ++i)
-          cluster_->write(node, absl::StrCat("k", written_++), std::string(bytes, 'v'),
-                          {Level::kLocal, Durability::kOs, 10, {}});
+          cluster_->clients().write(node, absl::StrCat("k", written_++), std::string(bytes, 'v'),
+                                    {Level::kLocal, Durability::kOs, 10, {}});
       cluster_->run_for(10);
     }
     is_loading_ = false;
   }
 
-  bool has_all(std::size_t node) { return cluster_->status(node).keys == written_; }
+  bool has_all(std::size_t node) { return cluster_->inspect().status(node).keys == written_; }
   bool await_all(std::int64_t ms) {
-    for (; ms > 0 && !cluster_->clocks_are_equal(); ms -= 50) cluster_->run_for(50);
-    return cluster_->clocks_are_equal();
+    for (; ms > 0 && !cluster_->inspect().clocks_are_equal(); ms -= 50) cluster_->run_for(50);
+    return cluster_->inspect().clocks_are_equal();
   }
   void expect_quiet() {
-    for (int i = 0; i < 30 && !cluster_->is_quiet(); ++i) cluster_->run_for(1000);
-    EXPECT_TRUE(cluster_->is_quiet()) << cluster_->difference();
+    for (int i = 0; i < 30 && !cluster_->inspect().is_quiet(); ++i) cluster_->run_for(1000);
+    EXPECT_TRUE(cluster_->inspect().is_quiet()) << cluster_->inspect().difference();
   }
-  std::int64_t lag_ms(std::size_t node) { return cluster_->status(node).regions.at("us").lag_ms; }
+  std::int64_t lag_ms(std::size_t node) {
+    return cluster_->inspect().status(node).regions.at("us").lag_ms;
+  }
   std::size_t gateway_of(const std::string& region) {
     for (const NodeIndex node : cluster_->ring().replicas(Partition{0}))
-      if (cluster_->site(node.value) == region) return node.value;
+      if (cluster_->regions().site(node.value) == region) return node.value;
     return 0;
   }
 
@@ -97,24 +99,26 @@ TEST_F(Link, UnderSteadyWritesEachCrossesOnceAndGarbageIsCollected) {
   sim::ClusterOptions options = two_regions();
   options.partitions = 4;
   sim::Cluster& cluster = start(options);
-  const std::uint64_t before = cluster.bytes_across();
+  const std::uint64_t before = cluster.regions().bytes_across();
   for (int second = 0; second < 20; ++second) {
     load({0, 1, kUs}, 1000, 1);
     for (std::size_t node = 0; node < kUs; ++node) EXPECT_LE(lag_ms(node), 500) << node;
   }
-  EXPECT_LT(cluster.status(2).dot_log_entries, written_ * 3 / 4);
+  EXPECT_LT(cluster.inspect().status(2).dot_log_entries, written_ * 3 / 4);
   ASSERT_TRUE(await_all(200)) << "without anti-entropy";
   EXPECT_EQ(pushed_, written_);
   EXPECT_EQ(paged_, 0U);
   EXPECT_EQ(failed_, 0U);
-  EXPECT_LT((cluster.bytes_across() - before) / written_, 360U) << "of which 200 are the value";
+  EXPECT_LT((cluster.regions().bytes_across() - before) / written_, 360U)
+      << "of which 200 are the value";
   expect_quiet();
 }
 
 TEST_F(Link, WithThreeRegionsEachOtherGetsOneCopy) {
   sim::ClusterOptions options = two_regions();
   options.regions = {"eu", "eu", "us", "us", "ap", "ap"};
-  start(options).set_region_delay("ap", "eu", 200'000);  // by way of the third it would be sooner
+  start(options).regions().set_region_delay("ap", "eu",
+                                            200'000);  // by way of the third it would be sooner
   load({0, 2, 5}, 4000, 1);
   ASSERT_TRUE(await_all(400));
   EXPECT_EQ(pushed_, 2 * written_);
@@ -124,19 +128,19 @@ TEST_F(Link, WithThreeRegionsEachOtherGetsOneCopy) {
 TEST_F(Link, AWriteThatWaitsForOtherRegionsGoesToAllAtOnce) {
   sim::Cluster& cluster = start();
   const Instant began = cluster.now();
-  EXPECT_EQ(cluster.write_now(kEu, "k", "v", level(Level::kAll)).acks, 6U);
+  EXPECT_EQ(cluster.clients().write_now(kEu, "k", "v", level(Level::kAll)).acks, 6U);
   EXPECT_LT(elapsed_us(began, cluster.now()), 160'000);
   EXPECT_EQ(pushed_, 3U);
-  EXPECT_FALSE(cluster.command_now(kEu, {"SET", "k", "v"}, Level::kAll).is_error());
+  EXPECT_FALSE(cluster.clients().command_now(kEu, {"SET", "k", "v"}, Level::kAll).is_error());
   EXPECT_EQ(pushed_, 6U);
 }
 
 TEST_F(Link, WaitHearsOfReplicasBehindARelay) {
   sim::Cluster& cluster = start();
-  const Dot dot = cluster.answer_now(kEu, {"SET", "k", "v"}, Level::kOne, {}).wrote;
+  const Dot dot = cluster.clients().answer_now(kEu, {"SET", "k", "v"}, Level::kOne, {}).wrote;
   const auto confirmed = [&] {
     const std::string actor = absl::StrCat(static_cast<std::int64_t>(dot.actor.id));
-    return cluster
+    return cluster.clients()
         .command_now(kEu, {redis::kConfirmed, kAskAllRegions, actor, absl::StrCat(dot.counter)})
         .number;
   };
@@ -149,17 +153,17 @@ TEST_F(Link, WaitHearsOfReplicasBehindARelay) {
 TEST_F(Link, TheRegionRepairsWhatADeadRelayDidNotPassOn) {
   sim::Cluster& cluster = start();
   const std::size_t relay = gateway_of("us");
-  cluster.crash_after_commit([&](std::size_t node, const Effects& effects) {
+  cluster.effects().crash_after_commit([&](std::size_t node, const Effects& effects) {
     return node == relay && std::ranges::any_of(effects.messages, [](const Envelope& each) {
              return is_push(each.message);
            });
   });
   load({kEu}, 10, 1);
-  ASSERT_TRUE(cluster.run_until([&] { return !cluster.is_up(relay); }, 200));
+  ASSERT_TRUE(cluster.run_until([&] { return !cluster.nodes().is_up(relay); }, 200));
   cluster.run_for(100);
   for (std::size_t node = kUs; node < cluster.size(); ++node)
-    EXPECT_EQ(cluster.value(node, "k0").has_value(), node == relay);
-  cluster.restart(relay, true);
+    EXPECT_EQ(cluster.inspect().value(node, "k0").has_value(), node == relay);
+  cluster.processes().restart(relay, true);
   ASSERT_TRUE(await_all(2000));
   EXPECT_EQ(pushed_ + paged_, 1U);
 }
@@ -168,14 +172,14 @@ TEST_F(Link, WhatDiedWithARelayCrossesOnceMoreAndAnotherRelays) {
   sim::Cluster& cluster = start();
   const std::size_t relay = gateway_of("us");
   load({kEu}, 50, 1);
-  cluster.crash(relay, sim::Disk::kKept);
+  cluster.processes().crash(relay, sim::Disk::kKept);
   cluster.run_for(50);
   load({kEu}, 4000, 1);
   cluster.run_for(200);
   for (std::size_t node = kUs; node < cluster.size(); ++node)
     EXPECT_TRUE(node == relay || has_all(node));
   EXPECT_EQ(paged_, 5U);
-  cluster.restart(relay, true);
+  cluster.processes().restart(relay, true);
   expect_quiet();
   EXPECT_EQ(pushed_ + paged_, written_);
 }
@@ -183,7 +187,7 @@ TEST_F(Link, WhatDiedWithARelayCrossesOnceMoreAndAnotherRelays) {
 TEST_F(Link, ARelayWithAFullDiskPassesOnAllTheSame) {
   sim::Cluster& cluster = start();
   const std::size_t relay = gateway_of("us");
-  cluster.set_low_disk(relay, "the disk is full");
+  cluster.nodes().set_low_disk(relay, "the disk is full");
   load({kEu}, 10'000, 1);
   cluster.run_for(200);
   for (std::size_t node = kUs; node < cluster.size(); ++node)
@@ -192,10 +196,10 @@ TEST_F(Link, ARelayWithAFullDiskPassesOnAllTheSame) {
 
 TEST_F(Link, OthersFetchWhatTheGatewayCannotReach) {
   sim::Cluster& cluster = start();
-  cluster.cut_regions("eu", "us");
+  cluster.network().cut_regions("eu", "us");
   load({kEu}, 100, 1);
-  cluster.heal_regions("eu", "us");
-  for (std::size_t node = 0; node < kUs; ++node) cluster.cut(node, gateway_of("us"));
+  cluster.network().heal_regions("eu", "us");
+  for (std::size_t node = 0; node < kUs; ++node) cluster.network().cut(node, gateway_of("us"));
   EXPECT_TRUE(await_all(8000));
 }
 
@@ -208,7 +212,7 @@ TEST_F(Link, ACommandStaysInOneGroupWhateverTheWindow) {
     command.insert(command.end(), {absl::StrCat(i), std::string(2000, 'v')});
   for (const std::string key : {"a", "b"}) {
     command[1] = key;
-    ASSERT_EQ(cluster.command_now(kEu, command).number, 100);
+    ASSERT_EQ(cluster.clients().command_now(kEu, command).number, 100);
     cluster.run_for(10);
   }
   ASSERT_TRUE(await_all(600));
@@ -221,8 +225,8 @@ TEST_F(Link, AnEmptyReplicaIsFilledFromItsOwnRegion) {
   load({kEu}, 1000, 5);
   expect_quiet();
   const std::size_t empty = gateway_of("us");
-  cluster.crash(empty, sim::Disk::kWiped);
-  cluster.restart(empty, false, false);
+  cluster.processes().crash(empty, sim::Disk::kWiped);
+  cluster.processes().restart(empty, false, false);
   expect_quiet();
   EXPECT_TRUE(has_all(empty));
   EXPECT_EQ(paged_, 0U);
@@ -233,8 +237,9 @@ TEST_F(Link, AnEmptyRegionIsFilledByOneFullTransfer) {
   load({kEu}, 1000, 10, 10'000);
   expect_quiet();
   for (std::size_t node = kUs; node < cluster.size(); ++node)
-    cluster.crash(node, sim::Disk::kWiped);
-  for (std::size_t node = kUs; node < cluster.size(); ++node) cluster.restart(node, false, false);
+    cluster.processes().crash(node, sim::Disk::kWiped);
+  for (std::size_t node = kUs; node < cluster.size(); ++node)
+    cluster.processes().restart(node, false, false);
   EXPECT_TRUE(await_all(8000)) << "a page of 64 KiB for each round trip would take 23 s";
   expect_quiet();
   EXPECT_EQ(paged_, written_);
@@ -243,15 +248,16 @@ TEST_F(Link, AnEmptyRegionIsFilledByOneFullTransfer) {
 TEST_F(Link, MissedWritesCrossOnceAtTheSpeedOfTheLink) {
   constexpr std::int64_t kBytesPerS = 4'000'000;
   sim::Cluster& cluster = start();
-  cluster.set_region_bandwidth(kBytesPerS);
-  cluster.cut_regions("eu", "us");
+  cluster.network().set_region_bandwidth(kBytesPerS);
+  cluster.network().cut_regions("eu", "us");
   cluster.run_for(50);
   load({0, 1}, 5000, 10, 3000);
   for (std::size_t node = 0; node < kUs; ++node) {
     EXPECT_NEAR(static_cast<double>(lag_ms(node)), 5000, 500);
-    EXPECT_GT(cluster.status(node).regions.at("us").full_transfer_in_ms.value_or(0), 60'000);
+    EXPECT_GT(cluster.inspect().status(node).regions.at("us").full_transfer_in_ms.value_or(0),
+              60'000);
   }
-  cluster.heal_regions("eu", "us");
+  cluster.network().heal_regions("eu", "us");
   const auto needed_ms = static_cast<std::int64_t>(written_) * 3100 * 1000 / kBytesPerS;
   EXPECT_TRUE(await_all(needed_ms * 11 / 10 + 2500));
   EXPECT_EQ(paged_, written_);
@@ -263,7 +269,7 @@ TEST_F(Link, ASlowLinkSlowsNoClientAndCarriesLittleTwice) {
   constexpr std::int64_t kBytesPerS = 1'250'000;
   constexpr std::int64_t kSeconds = 10;
   sim::Cluster& cluster = start();
-  cluster.set_region_bandwidth(kBytesPerS);
+  cluster.network().set_region_bandwidth(kBytesPerS);
   load({0, 1}, kSeconds * 1000, 1, 12'500);  // twice what it carries
   EXPECT_EQ(failed_, 0U);
   for (std::size_t node = 0; node < kUs; ++node) {
@@ -271,7 +277,8 @@ TEST_F(Link, ASlowLinkSlowsNoClientAndCarriesLittleTwice) {
     EXPECT_LE(lag_ms(node), kSeconds * 1000);
   }
   const Instant began = cluster.now();
-  EXPECT_EQ(cluster.write_now(2, "awaited", "v", level(Level::kQuorum)).outcome, Outcome::kApplied);
+  EXPECT_EQ(cluster.clients().write_now(2, "awaited", "v", level(Level::kQuorum)).outcome,
+            Outcome::kApplied);
   EXPECT_LT(elapsed_us(began, cluster.now()), 700'000);
   EXPECT_TRUE(await_all(kSeconds * 1300));
   EXPECT_LT(pushed_ + paged_, written_ * 21 / 20);
@@ -279,11 +286,11 @@ TEST_F(Link, ASlowLinkSlowsNoClientAndCarriesLittleTwice) {
 
 TEST_F(Link, APageThatTakesLongIsNotAskedForAgain) {
   sim::Cluster& cluster = start();
-  cluster.set_region_bandwidth(100'000);
-  cluster.cut_regions("eu", "us");
+  cluster.network().set_region_bandwidth(100'000);
+  cluster.network().cut_regions("eu", "us");
   cluster.run_for(50);
   load({kEu}, 10, 1, 2'000'000);
-  cluster.heal_regions("eu", "us");
+  cluster.network().heal_regions("eu", "us");
   EXPECT_TRUE(await_all(23'000));
   cluster.run_for(25'000);
   EXPECT_EQ(paged_, 1U);
@@ -297,15 +304,16 @@ TEST_F(Link, ConvergesThoughMessagesAreLostRepeatedAndReordered) {
     options.core.replication.page.bytes = 1000;
     options.core.max_log_entries = seed == 1 ? 20 : 1000;
     sim::Cluster& cluster = start(options);
-    cluster.set_faults({200, 100, true, 50, 50'000, 100});
+    cluster.network().set_faults({200, 100, true, 50, 50'000, 100});
     for (std::size_t i = 0; i < 300; ++i) {
-      cluster.write(i % 6, absl::StrCat("k", i % 40),
-                    i % 7 == 0 ? std::nullopt : std::optional(absl::StrCat(i)), level(Level::kOne));
+      cluster.clients().write(i % 6, absl::StrCat("k", i % 40),
+                              i % 7 == 0 ? std::nullopt : std::optional(absl::StrCat(i)),
+                              level(Level::kOne));
       cluster.run_for(20);
-      if (i == 100) cluster.cut_regions("eu", "us");
-      if (i == 200) cluster.heal_regions("eu", "us");
+      if (i == 100) cluster.network().cut_regions("eu", "us");
+      if (i == 200) cluster.network().heal_regions("eu", "us");
     }
-    cluster.set_faults({});
+    cluster.network().set_faults({});
     expect_quiet();
   }
 }

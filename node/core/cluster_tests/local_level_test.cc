@@ -45,7 +45,7 @@ class LocalLevel : public ::testing::Test {
   }
   WriteResult put(std::size_t node, const std::string& key, std::optional<std::string> value,
                   const WriteOptions& options = at(Level::kLocal)) {
-    return cluster_->write_now(node, key, std::move(value), options);
+    return cluster_->clients().write_now(node, key, std::move(value), options);
   }
   static std::string shown(const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk) return reply.message;
@@ -53,7 +53,7 @@ class LocalLevel : public ::testing::Test {
     return versions.empty() ? "nothing" : versions.front().value.value_or("nothing");
   }
   std::string get(std::size_t node, const std::string& key, Level level = Level::kLocal) {
-    return shown(cluster_->read_now(node, key, level));
+    return shown(cluster_->clients().read_now(node, key, level));
   }
   // Since the last call.
   std::int64_t passed_ms() {
@@ -65,14 +65,14 @@ class LocalLevel : public ::testing::Test {
       for (std::size_t us = kUs; us < cluster_->size(); ++us) fault(eu, us);
   }
   void cut_link() {
-    between_regions([&](std::size_t a, std::size_t b) { cluster_->cut(a, b); });
+    between_regions([&](std::size_t a, std::size_t b) { cluster_->network().cut(a, b); });
     cluster_->run_for(100);
   }
   // Nobody notices for a while.
   void silence_link() {
     between_regions([&](std::size_t a, std::size_t b) {
-      cluster_->block(a, b, true);
-      cluster_->block(b, a, true);
+      cluster_->network().block(a, b, true);
+      cluster_->network().block(b, a, true);
     });
   }
 
@@ -96,9 +96,11 @@ TEST_F(LocalLevel, NoKindOfRequestWaitsForASilentLink) {
     WriteOptions retry = at(Level::kLocal);
     retry.request_id = "id";
     EXPECT_EQ(put(node, "once", "v", retry).dot, put(node + 1, "once", "v", retry).dot);
-    const std::uint64_t scan = cluster_->scan(node, Partition{0}, Level::kLocal, 10, 1000);
-    ASSERT_TRUE(cluster_->run_until([&] { return cluster_->read_reply(scan) != nullptr; }, 1100));
-    EXPECT_EQ(cluster_->read_reply(scan)->code, absl::StatusCode::kOk);
+    const std::uint64_t scan =
+        cluster_->clients().scan(node, Partition{0}, Level::kLocal, 10, 1000);
+    ASSERT_TRUE(
+        cluster_->run_until([&] { return cluster_->clients().read_reply(scan) != nullptr; }, 1100));
+    EXPECT_EQ(cluster_->clients().read_reply(scan)->code, absl::StatusCode::kOk);
     EXPECT_LT(passed_ms(), 50);
   }
 }
@@ -106,18 +108,18 @@ TEST_F(LocalLevel, NoKindOfRequestWaitsForASilentLink) {
 TEST_F(LocalLevel, BothSidesOfACutGoOnAndMergeWhileQuorumStops) {
   cut_link();
   for (const std::size_t node : {kEu, kUs}) {
-    EXPECT_EQ(put(node, "k", cluster_->site(node)).outcome, Outcome::kApplied);
-    EXPECT_EQ(get(node + 2, "k"), cluster_->site(node));
+    EXPECT_EQ(put(node, "k", cluster_->regions().site(node)).outcome, Outcome::kApplied);
+    EXPECT_EQ(get(node + 2, "k"), cluster_->regions().site(node));
     EXPECT_EQ(put(node, "k", "all", at(Level::kQuorum)).code, absl::StatusCode::kUnavailable);
   }
-  cluster_->heal_all();
-  ASSERT_TRUE(cluster_->run_until([&] { return cluster_->clocks_are_equal(); }, 60'000));
+  cluster_->network().heal_all();
+  ASSERT_TRUE(cluster_->run_until([&] { return cluster_->inspect().clocks_are_equal(); }, 60'000));
   EXPECT_EQ(get(kEu, "k"), "us");
 }
 
 TEST_F(LocalLevel, OtherRegionsDoNotStandInForMissingReplicas) {
-  cluster_->crash(kEu + 1, Disk::kKept);
-  cluster_->crash(kEu + 2, Disk::kKept);
+  cluster_->processes().crash(kEu + 1, Disk::kKept);
+  cluster_->processes().crash(kEu + 2, Disk::kKept);
   cluster_->run_for(100);
   const std::string why = "LOCAL needs 2 of the key's 3 replicas in region eu and 1 is reachable";
   const WriteResult rejected = put(kEu, "k", "v");
@@ -128,16 +130,17 @@ TEST_F(LocalLevel, OtherRegionsDoNotStandInForMissingReplicas) {
 }
 
 TEST_F(LocalLevel, OtherRegionsDoNotStandInForSilentReplicas) {
-  for (const std::size_t node : {kEu + 1, kEu + 2}) cluster_->pause(node, 1500);
+  for (const std::size_t node : {kEu + 1, kEu + 2}) cluster_->nodes().pause(node, 1500);
   WriteOptions options = at(Level::kLocal);
   options.timeout_ms = 400;
   EXPECT_EQ(put(kEu, "k", "v", options).outcome, Outcome::kUnknown);
-  EXPECT_EQ(cluster_->read_now(kEu, "k", Level::kLocal).code, absl::StatusCode::kDeadlineExceeded);
+  EXPECT_EQ(cluster_->clients().read_now(kEu, "k", Level::kLocal).code,
+            absl::StatusCode::kDeadlineExceeded);
 }
 
 TEST_F(LocalLevel, ARegionWithoutReplicasRejectsIt) {
   begin(options_for({"eu", "us"}, 1));
-  const std::size_t node = cluster_->is_replica(0, Partition{0}) ? 1 : 0;
+  const std::size_t node = cluster_->inspect().is_replica(0, Partition{0}) ? 1 : 0;
   EXPECT_THAT(put(node, "k", "v").message, HasSubstr("the key has none there"));
   EXPECT_THAT(get(node, "k"), HasSubstr("the key has none there"));
 }
@@ -148,17 +151,17 @@ TEST_F(LocalLevel, ANodeWithoutAReplicaAsksItsOwnRegion) {
     passed_ms();
     for (const Level level : {Level::kOne, Level::kLocal}) {
       EXPECT_EQ(put(node, "k", "v", at(level)).outcome, Outcome::kApplied);
-      EXPECT_EQ(cluster_->read_now(node, "k", level).code, absl::StatusCode::kOk);
+      EXPECT_EQ(cluster_->clients().read_now(node, "k", level).code, absl::StatusCode::kOk);
     }
     EXPECT_LT(passed_ms(), 50) << node;
   }
 }
 
 TEST_F(LocalLevel, TheLaterWriteOfARegionWinsWhateverItsClocksSay) {
-  cluster_->set_wall_offset(kEu, 300);
+  cluster_->clocks().set_wall_offset(kEu, 300);
   cluster_->run_for(1000);
   silence_link();
-  cluster_->block(kEu, kEu + 2, true);
+  cluster_->network().block(kEu, kEu + 2, true);
   passed_ms();
   ASSERT_EQ(put(kEu, "k", "first").outcome, Outcome::kApplied);
   ASSERT_EQ(put(kEu + 2, "k", "second").outcome, Outcome::kApplied);
@@ -168,16 +171,16 @@ TEST_F(LocalLevel, TheLaterWriteOfARegionWinsWhateverItsClocksSay) {
 
 TEST_F(LocalLevel, AReplicaThatCatchesUpAsksOnlyItsRegion) {
   ASSERT_EQ(put(kEu + 1, "k", "old", at(Level::kAll)).outcome, Outcome::kApplied);
-  cluster_->crash(kEu, Disk::kWiped);
+  cluster_->processes().crash(kEu, Disk::kWiped);
   for (std::size_t node = 1; node < cluster_->size(); ++node)
-    cluster_->hold(node, kEu, [](const Message& message) {
+    cluster_->network().hold(node, kEu, [](const Message& message) {
       return std::holds_alternative<SyncPage>(message.body);
     });
-  ASSERT_TRUE(cluster_->start(kEu));
+  ASSERT_TRUE(cluster_->processes().start(kEu));
   // The clocks of the others are off, so it has to coordinate.
-  for (const std::size_t node : {kEu + 1, kEu + 2}) cluster_->set_wall_offset(node, -5000);
+  for (const std::size_t node : {kEu + 1, kEu + 2}) cluster_->clocks().set_wall_offset(node, -5000);
   cluster_->run_for(3000);
-  ASSERT_TRUE(cluster_->is_catching_up(kEu, Partition{0}));
+  ASSERT_TRUE(cluster_->inspect().is_catching_up(kEu, Partition{0}));
   passed_ms();
   EXPECT_EQ(put(kEu, "k", "new").outcome, Outcome::kApplied);
   EXPECT_LT(passed_ms(), 50);
@@ -185,17 +188,17 @@ TEST_F(LocalLevel, AReplicaThatCatchesUpAsksOnlyItsRegion) {
 
 TEST_F(LocalLevel, ASessionFetchesFromTheOtherRegionOrIsRejected) {
   between_regions([&](std::size_t eu, std::size_t us) {
-    cluster_->hold(eu, us, [](const Message& message) {
+    cluster_->network().hold(eu, us, [](const Message& message) {
       return !std::holds_alternative<ReadReply>(message.body);
     });
   });
   const Clock session{put(kEu, "k", "v").dot};
   EXPECT_EQ(get(kUs, "k"), "nothing");
-  EXPECT_EQ(shown(cluster_->read_now(kUs, "k", Level::kLocal, session)), "v");
+  EXPECT_EQ(shown(cluster_->clients().read_now(kUs, "k", Level::kLocal, session)), "v");
 
   cut_link();
   const Clock later{put(kEu, "k", "w").dot};
-  const ClientReadReply stale = cluster_->read_now(kUs, "k", Level::kLocal, later);
+  const ClientReadReply stale = cluster_->clients().read_now(kUs, "k", Level::kLocal, later);
   EXPECT_EQ(stale.code, absl::StatusCode::kUnavailable);
   EXPECT_THAT(stale.message, HasSubstr("stale"));
 }
@@ -204,22 +207,22 @@ TEST_F(LocalLevel, ARetryInTheOtherRegionCountsOnceAfterTheMerge) {
   WriteOptions options = at(Level::kLocal);
   options.request_id = "id";
   EXPECT_NE(put(kEu, "counter:c", "5", options).dot, put(kUs, "counter:c", "5", options).dot);
-  ASSERT_TRUE(cluster_->run_until([&] { return cluster_->is_quiet(); }, 120'000));
+  ASSERT_TRUE(cluster_->run_until([&] { return cluster_->inspect().is_quiet(); }, 120'000));
   for (const std::size_t node : {kEu, kUs}) EXPECT_EQ(get(node, "counter:c"), "5");
 }
 
 TEST_F(LocalLevel, AQuorumReadAsksOnlyAsManyFarReplicasAsItNeeds) {
   for (int i = 0; i < 20; ++i) {
     std::multiset<std::string> sites;
-    for (const NodeIndex node : cluster_->read_now(kUs, "k").replicas)
-      sites.insert(cluster_->site(node.value));
+    for (const NodeIndex node : cluster_->clients().read_now(kUs, "k").replicas)
+      sites.insert(cluster_->regions().site(node.value));
     EXPECT_EQ(sites, (std::multiset<std::string>{"eu", "us", "us", "us"}));
   }
-  EXPECT_EQ(cluster_->reads(kUs).spares, 0U);
+  EXPECT_EQ(cluster_->inspect().reads(kUs).spares, 0U);
 }
 
 TEST_F(LocalLevel, AQuorumReadGetsPastASilentFarReplica) {
-  for (const std::size_t node : {kEu, kEu + 1}) cluster_->pause(node, 1500);
+  for (const std::size_t node : {kEu, kEu + 1}) cluster_->nodes().pause(node, 1500);
   EXPECT_EQ(get(kUs, "k", Level::kQuorum), "nothing");
 }
 
@@ -230,7 +233,7 @@ TEST_F(LocalLevel, AConditionAtQuorumWaitsForFarAnswers) {
   const std::size_t far = decider < kUs ? kUs : kEu;
   for (std::size_t from = far; from < far + 3; ++from)
     for (std::size_t to = kUs - far; to < kUs - far + 3; ++to)
-      cluster_->hold(from, to, [](const Message& message) {
+      cluster_->network().hold(from, to, [](const Message& message) {
         return !std::holds_alternative<WriteAnswer>(message.body);
       });
   ASSERT_EQ(put(far, "k", "first").outcome, Outcome::kApplied);
@@ -245,14 +248,15 @@ TEST_F(LocalLevel, StrictKeysTakeAMajorityOfAllReplicas) {
     add.adds = true;
     std::vector<std::uint64_t> ids;
     for (std::size_t i = 0; i < 24; ++i) {
-      ids.push_back(cluster_->write(i % 6, "strict:n", "1", add));
+      ids.push_back(cluster_->clients().write(i % 6, "strict:n", "1", add));
       cluster_->run_for(40);
     }
     cluster_->run_for(2100);
     std::set<std::int64_t> sums;
     for (const std::uint64_t id : ids) {
-      EXPECT_GE(cluster_->write_result(id)->acks, 4U) << cluster_->write_result(id)->message;
-      sums.insert(cluster_->write_result(id)->sum.value_or(0));
+      EXPECT_GE(cluster_->clients().write_result(id)->acks, 4U)
+          << cluster_->clients().write_result(id)->message;
+      sums.insert(cluster_->clients().write_result(id)->sum.value_or(0));
     }
     EXPECT_EQ(sums.size(), ids.size());
     for (const std::size_t node : {kEu, kUs}) EXPECT_EQ(get(node, "strict:n"), "24");
@@ -270,7 +274,7 @@ TEST_F(LocalLevel, WithoutRegionsPeersAreSentQuorum) {
   for (std::size_t from = 0; from < 4; ++from)
     for (std::size_t to = 0; to < 4; ++to)
       if (from != to)
-        cluster_->hold(from, to, [&sent](const Message& message) {
+        cluster_->network().hold(from, to, [&sent](const Message& message) {
           if (const auto* write = std::get_if<ForwardRequest>(&message.body))
             sent.insert(write->write.level);
           if (const auto* command = std::get_if<CommandRequest>(&message.body))
@@ -279,7 +283,7 @@ TEST_F(LocalLevel, WithoutRegionsPeersAreSentQuorum) {
         });
   for (std::size_t node = 0; node < 4; ++node) {
     EXPECT_EQ(put(node, "k", "v").acks, 2U);
-    EXPECT_FALSE(cluster_->command_now(node, {"INCR", "n"}, Level::kLocal).is_error());
+    EXPECT_FALSE(cluster_->clients().command_now(node, {"INCR", "n"}, Level::kLocal).is_error());
   }
   EXPECT_EQ(sent, std::set{Level::kQuorum});
 }

@@ -20,7 +20,7 @@ class OneOrder : public testing::Test, public sim::Observer {
  protected:
   OneOrder() : cluster_(options(), this) {
     cluster_.run_for(3000);
-    cluster_.set_faults({.max_delay_us = 5000});
+    cluster_.network().set_faults({.max_delay_us = 5000});
   }
 
   bool on_reply(const ClientReply& reply) override {
@@ -35,7 +35,7 @@ class OneOrder : public testing::Test, public sim::Observer {
     Clock seen{};
   };
   std::uint64_t begin(const Client& client, Args args) {
-    return cluster_.command(client.node, std::move(args), 1000, Level::kOne, client.seen);
+    return cluster_.clients().command(client.node, std::move(args), 1000, Level::kOne, client.seen);
   }
   std::string end(Client& client, std::uint64_t id) {
     EXPECT_TRUE(cluster_.run_until([&] { return replies_.contains(id); }, 5000));

@@ -42,7 +42,9 @@ class Primaries : public testing::Test {
 
   std::string run(std::size_t node, std::vector<std::string> args, Level level = Level::kOne) {
     return redis::say(
-        cluster_.answer_now(cluster_.command(node, std::move(args), 3000, level)).reply);
+        cluster_.clients()
+            .answer_now(cluster_.clients().command(node, std::move(args), 3000, level))
+            .reply);
   }
   // The answer, unless it took as long as a message to another region.
   std::string run_near(std::size_t node, std::vector<std::string> args, Level level = Level::kOne) {
@@ -51,13 +53,14 @@ class Primaries : public testing::Test {
     return elapsed_us(began, cluster_.now()) < kOneWayUs ? answer : "late: " + answer;
   }
   std::size_t primary_for(std::size_t node) {
-    const auto id = cluster_.control(node, "k", ClientControl::FindPrimary{"redis0"});
-    return cluster_.ring().find(cluster_.answer_now(id).reply.text).value().value;
+    const auto id = cluster_.clients().control(node, "k", ClientControl::FindPrimary{"redis0"});
+    return cluster_.ring().find(cluster_.clients().answer_now(id).reply.text).value().value;
   }
   std::uint64_t sum(std::uint64_t redis::DatabaseStatus::*figure) const {
     std::uint64_t all = 0;
     for (std::size_t node = 0; node < cluster_.size(); ++node)
-      for (const auto& [name, database] : cluster_.status(node).databases) all += database.*figure;
+      for (const auto& [name, database] : cluster_.inspect().status(node).databases)
+        all += database.*figure;
     return all;
   }
   void fill(std::size_t node, const std::string& prefix, int count) {
@@ -75,7 +78,7 @@ TEST_F(Primaries, EachRegionHasOneAndAllIncrementsCount) {
     for (const Level level : {Level::kOne, Level::kLocal})
       EXPECT_THAT(run_near(node, {"INCR", "n"}, level), testing::MatchesRegex("[0-9]+"));
     EXPECT_EQ(primary_for(node), primary_for(node / 3 * 3));
-    EXPECT_EQ(cluster_.site(primary_for(node)), cluster_.site(node));
+    EXPECT_EQ(cluster_.regions().site(primary_for(node)), cluster_.regions().site(node));
   }
   cluster_.run_for(1000);
   for (std::size_t node = 0; node < 6; ++node) EXPECT_EQ(run_near(node, {"GET", "n"}), "\"12\"");
@@ -83,10 +86,10 @@ TEST_F(Primaries, EachRegionHasOneAndAllIncrementsCount) {
 
 TEST_F(Primaries, ARegionIsOneServerWhileTheOtherWritesAndWhenTheLinkIsCut) {
   for (int i = 0; i < 120; ++i) {
-    if (i == 60) cluster_.cut_regions("eu", "us");
+    if (i == 60) cluster_.network().cut_regions("eu", "us");
     const Level level = i % 2 == 0 ? Level::kOne : Level::kLocal;
     const auto node = static_cast<std::size_t>(i % 3);
-    cluster_.command(3 + node, {"INCR", "far"});
+    cluster_.clients().command(3 + node, {"INCR", "far"});
     ASSERT_EQ(run_near(node, {"INCR", "n"}, level), std::to_string(i + 1));
     ASSERT_EQ(run_near((node + 1) % 3, {"GET", "n"}, level), absl::StrCat("\"", i + 1, "\""));
     ASSERT_EQ(run_near(node, {"DEL", "missing"}, level), "0");
@@ -103,14 +106,14 @@ TEST_F(Primaries, AReplicaShowsNoFarWriteThatItsPrimaryLacks) {
   const std::size_t replica = (primary + 1) % 3;
   for (std::size_t node = 0; node < 6; ++node)
     if (node != primary)
-      cluster_.hold(node, primary, [](const Message& message) {
+      cluster_.network().hold(node, primary, [](const Message& message) {
         return !std::holds_alternative<CommandRequest>(message.body);
       });
   ASSERT_EQ(run(3, {"SET", "k", "new"}, Level::kQuorum), "OK");
   cluster_.run_for(200);
-  const auto stale =
-      cluster_.command(replica, {"GET", "k"}, 1000, Level::kOne, {}, {.may_be_stale = true});
-  ASSERT_EQ(redis::say(cluster_.answer_now(stale).reply), "\"new\"");
+  const auto stale = cluster_.clients().command(replica, {"GET", "k"}, 1000, Level::kOne, {},
+                                                {.may_be_stale = true});
+  ASSERT_EQ(redis::say(cluster_.clients().answer_now(stale).reply), "\"new\"");
   EXPECT_EQ(run_near(replica, {"GET", "k"}), "\"old\"");
   EXPECT_EQ(run_near(primary, {"GET", "k"}), "\"old\"");
 }
@@ -122,8 +125,8 @@ TEST_F(Primaries, TheNextOneNeedsNoOtherRegion) {
   const std::size_t far = primary_for(3);
   cluster_.run_for(70);  // some of those have arrived
   for (std::size_t from = 3; from < 6; ++from)
-    for (std::size_t to = 0; to < 3; ++to) cluster_.clog(from, to);
-  cluster_.crash(first, sim::Disk::kKept);
+    for (std::size_t to = 0; to < 3; ++to) cluster_.network().clog(from, to);
+  cluster_.processes().crash(first, sim::Disk::kKept);
   cluster_.run_for(20);
   EXPECT_EQ(run_near((first + 1) % 3, {"INCR", "n"}, Level::kLocal), "2");
   EXPECT_EQ(primary_for(3), far);
@@ -131,9 +134,9 @@ TEST_F(Primaries, TheNextOneNeedsNoOtherRegion) {
 
 TEST_F(Primaries, OneRegionEvictsForBothAndTheBytesAreShownOnce) {
   constexpr std::uint64_t kLimit = 100'000;  // about 98 values
-  cluster_.set_size_limit(kLimit, redis::Eviction::kAllKeysLru);
+  cluster_.nodes().set_size_limit(kLimit, redis::Eviction::kAllKeysLru);
   cluster_.run_for(1000);
-  cluster_.cut_regions("eu", "us");
+  cluster_.network().cut_regions("eu", "us");
   fill(0, "eu", 90);
   fill(3, "us", 90);
   // Each region has used its own keys last, and would rather evict those of the other.
@@ -141,7 +144,7 @@ TEST_F(Primaries, OneRegionEvictsForBothAndTheBytesAreShownOnce) {
     run(0, {"GET", absl::StrCat("eu", i)});
     run(3, {"GET", absl::StrCat("us", i)});
   }
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   cluster_.run_for(4000);
   EXPECT_LE(sum(&redis::DatabaseStatus::used_bytes), kLimit);
   EXPECT_GE(sum(&redis::DatabaseStatus::used_bytes), kLimit * 9 / 10);
@@ -150,14 +153,14 @@ TEST_F(Primaries, OneRegionEvictsForBothAndTheBytesAreShownOnce) {
 
 TEST_F(Primaries, ARegionEvictsByItselfIfTheOtherDoesNotKeepUp) {
   constexpr std::uint64_t kLimit = 100'000;
-  cluster_.set_size_limit(kLimit, redis::Eviction::kAllKeysLru);
+  cluster_.nodes().set_size_limit(kLimit, redis::Eviction::kAllKeysLru);
   cluster_.run_for(1000);
   for (std::size_t from = 3; from < 6; ++from)
     for (std::size_t to = 0; to < 3; ++to)
-      cluster_.hold(from, to, [](const Message&) { return true; });
+      cluster_.network().hold(from, to, [](const Message&) { return true; });
   fill(3, "us", 200);
   cluster_.run_for(1500);
-  EXPECT_GE(cluster_.status(primary_for(3)).databases.at("redis0").evicted_keys, 90U);
+  EXPECT_GE(cluster_.inspect().status(primary_for(3)).databases.at("redis0").evicted_keys, 90U);
 }
 
 class PrimariesOfSmallRegions : public Primaries {
@@ -165,7 +168,9 @@ class PrimariesOfSmallRegions : public Primaries {
   PrimariesOfSmallRegions() : Primaries(in_regions({"eu", "us", "ap"}, 2)) {}
   std::size_t node_that(bool is_replica) const {
     std::size_t node = 0;
-    while (cluster_.is_replica(node, cluster_.partition_of_redis("k")) != is_replica) ++node;
+    while (cluster_.inspect().is_replica(node, cluster_.keys().partition_of_redis("k")) !=
+           is_replica)
+      ++node;
     return node;
   }
 };
@@ -177,7 +182,7 @@ TEST_F(PrimariesOfSmallRegions, ARegionWithoutAReplicaUsesThatOfAnother) {
   EXPECT_EQ(run_near(first, {"INCR", "n"}), "2");
   EXPECT_EQ(run(guest, {"GET", "n"}), "\"2\"");
   EXPECT_THAT(run(guest, {"INCR", "n"}, Level::kLocal), StartsWith("NOREPLICAS"));
-  cluster_.crash(first, sim::Disk::kKept);
+  cluster_.processes().crash(first, sim::Disk::kKept);
   cluster_.run_for(200);
   EXPECT_EQ(run(guest, {"INCR", "n"}), "3");
 }
@@ -197,18 +202,19 @@ class Pinned : public Primaries, public testing::WithParamInterface<bool> {
   }
 
   std::uint64_t ask_to_pin(std::size_t node, const std::string& region) {
-    return cluster_.change(node, {.kind = ClientChange::Kind::kPin,
-                                  .deadline = after_ms(cluster_.now(), 5000),
-                                  .pin = {"redis0", region}});
+    return cluster_.clients().change(node, {.kind = ClientChange::Kind::kPin,
+                                            .deadline = after_ms(cluster_.now(), 5000),
+                                            .pin = {"redis0", region}});
   }
   void pin(std::size_t node, const std::string& region) {
     const std::uint64_t id = ask_to_pin(node, region);
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.change_reply(id) != nullptr; }, 6000));
-    ASSERT_EQ(cluster_.change_reply(id)->message, "");
+    ASSERT_TRUE(
+        cluster_.run_until([&] { return cluster_.clients().change_reply(id) != nullptr; }, 6000));
+    ASSERT_EQ(cluster_.clients().change_reply(id)->message, "");
     cluster_.run_for(1000);
   }
   bool knows_pin_to(std::size_t node, const std::string& region) const {
-    const auto& pins = cluster_.shown_by(node).topology().pins;
+    const auto& pins = cluster_.nodes().shown_by(node).topology().pins;
     return pins.contains("redis0") && pins.at("redis0").region == region;
   }
 };
@@ -219,19 +225,19 @@ INSTANTIATE_TEST_SUITE_P(Databases, Pinned, testing::Bool(), [](const auto& each
 
 TEST_P(Pinned, NoNumberIsGivenTwiceWhileThePinMoves) {
   pin(kEu, "eu");
-  EXPECT_EQ(cluster_.site(primary_for(kUs)), "eu");
+  EXPECT_EQ(cluster_.regions().site(primary_for(kUs)), "eu");
   std::vector<std::uint64_t> asked;
   for (int round = 0; round < 200; ++round) {
     if (round == 20) ask_to_pin(kUs, "us");
     if (round == 110) ask_to_pin(kUs, "eu");
     for (std::size_t node = 0; node < cluster_.size(); ++node)
-      asked.push_back(
-          cluster_.command(node, {"INCR", "n"}, 5000, node % 2 == 0 ? Level::kOne : Level::kLocal));
+      asked.push_back(cluster_.clients().command(node, {"INCR", "n"}, 5000,
+                                                 node % 2 == 0 ? Level::kOne : Level::kLocal));
     cluster_.run_for(15);
   }
   std::set<std::string> given;
   for (const std::uint64_t id : asked) {
-    const RedisReply reply = cluster_.answer_now(id).reply;
+    const RedisReply reply = cluster_.clients().answer_now(id).reply;
     ASSERT_FALSE(reply.is_error()) << reply.text;
     ASSERT_TRUE(given.insert(redis::say(reply)).second) << redis::say(reply) << " twice";
   }
@@ -243,15 +249,15 @@ TEST_P(Pinned, ThePrimaryBeginsWithWhatOtherRegionsWroteBefore) {
     return is_push(message) || is_anti_entropy(message);
   };
   for (const std::size_t from : {kUs, kUs + 1})
-    for (const std::size_t to : {0, 1, 4}) cluster_.hold(from, to, is_about_data);
+    for (const std::size_t to : {0, 1, 4}) cluster_.network().hold(from, to, is_about_data);
   ASSERT_EQ(run_near(kUs, {"INCR", "n"}), "1");
   pin(kEu, "eu");
-  const std::uint64_t next = cluster_.command(kEu, {"INCR", "n"}, 20'000);
+  const std::uint64_t next = cluster_.clients().command(kEu, {"INCR", "n"}, 20'000);
   cluster_.run_for(1000);
-  EXPECT_EQ(cluster_.command_reply(next), nullptr);
+  EXPECT_EQ(cluster_.clients().command_reply(next), nullptr);
   for (const std::size_t from : {kUs, kUs + 1})
-    for (const std::size_t to : {0, 1, 4}) cluster_.unclog(from, to);
-  EXPECT_EQ(redis::say(cluster_.answer_now(next).reply), "2");
+    for (const std::size_t to : {0, 1, 4}) cluster_.network().unclog(from, to);
+  EXPECT_EQ(redis::say(cluster_.clients().answer_now(next).reply), "2");
 }
 
 TEST_P(Pinned, ACommandInPartsIsWholeAtTheNextPrimary) {
@@ -264,12 +270,12 @@ TEST_P(Pinned, ACommandInPartsIsWholeAtTheNextPrimary) {
   ASSERT_TRUE(cluster_.run_until([&] { return knows_pin_to(kEu, "eu"); }, 5000));
   cluster_.run_for(kOneWayUs / 1000 - 2);
   ASSERT_FALSE(knows_pin_to(old, "eu"));
-  const std::uint64_t added = cluster_.command(old, add, 5000);
+  const std::uint64_t added = cluster_.clients().command(old, add, 5000);
   cluster_.run_for(1);
-  ASSERT_EQ(cluster_.command_reply(added), nullptr);
+  ASSERT_EQ(cluster_.clients().command_reply(added), nullptr);
   ASSERT_TRUE(cluster_.run_until([&] { return knows_pin_to(old, "eu"); }, 100));
-  EXPECT_NE(cluster_.command_reply(added), nullptr) << "it writes nothing later";
-  EXPECT_EQ(redis::say(cluster_.answer_now(added).reply), "3000");
+  EXPECT_NE(cluster_.clients().command_reply(added), nullptr) << "it writes nothing later";
+  EXPECT_EQ(redis::say(cluster_.clients().answer_now(added).reply), "3000");
   EXPECT_EQ(run(kEu, {"SCARD", "s"}), "3000");
 }
 
@@ -277,30 +283,30 @@ TEST_P(Pinned, OthersRejectCommandsUntilThePinIsMovedFromALostRegion) {
   pin(kEu, "eu");
   ASSERT_EQ(run(kUs, {"INCR", "n"}), "1");
   cluster_.run_for(1000);
-  cluster_.isolate_region("eu");
+  cluster_.network().isolate_region("eu");
   cluster_.run_for(1000);
   EXPECT_THAT(run_near(kUs, {"SET", "k", "v"}),
               StartsWith("TRYAGAIN redis0 is pinned to region eu"));
   EXPECT_THAT(run_near(kUs, {"GET", "n"}), HasSubstr("kv cluster pin"));
   const auto stale =
-      cluster_.command(kUs, {"GET", "n"}, 1000, Level::kOne, {}, {.may_be_stale = true});
-  EXPECT_EQ(redis::say(cluster_.answer_now(stale).reply), "\"1\"");
+      cluster_.clients().command(kUs, {"GET", "n"}, 1000, Level::kOne, {}, {.may_be_stale = true});
+  EXPECT_EQ(redis::say(cluster_.clients().answer_now(stale).reply), "\"1\"");
 
   pin(kUs, "us");
   EXPECT_EQ(run_near(kUs, {"INCR", "n"}), "2");
   EXPECT_EQ(run_near(kEu, {"INCR", "n"}), "2") << "it has not heard of the move";
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   cluster_.run_for(3000);
   EXPECT_EQ(run(kEu, {"INCR", "n"}), "4");
-  EXPECT_EQ(cluster_.site(primary_for(kEu)), "us");
+  EXPECT_EQ(cluster_.regions().site(primary_for(kEu)), "us");
 }
 
 TEST_P(Pinned, LocalCountsThePinnedRegion) {
   pin(kEu, "eu");
-  cluster_.crash(kUs + 1, sim::Disk::kKept);
+  cluster_.processes().crash(kUs + 1, sim::Disk::kKept);
   cluster_.run_for(1000);
   EXPECT_EQ(run(kUs, {"INCR", "n"}, Level::kLocal), "1");
-  cluster_.crash(primary_for(kEu) == kEu ? kEu + 1 : kEu, sim::Disk::kKept);
+  cluster_.processes().crash(primary_for(kEu) == kEu ? kEu + 1 : kEu, sim::Disk::kKept);
   cluster_.run_for(1000);
   EXPECT_THAT(run(4, {"GET", "n"}, Level::kLocal), StartsWith("NOREPLICAS"));
   EXPECT_EQ(run(4, {"INCR", "n"}), "2");
@@ -316,10 +322,11 @@ class PrimariesByAPlan : public Primaries {
   }
   std::uint64_t change(ClientChange change) {
     change.deadline = after_ms(cluster_.now(), 5000);
-    const std::uint64_t id = cluster_.change(0, std::move(change));
-    EXPECT_TRUE(cluster_.run_until([&] { return cluster_.change_reply(id) != nullptr; }, 6000));
-    EXPECT_EQ(cluster_.change_reply(id)->message, "");
-    return cluster_.change_reply(id)->version;
+    const std::uint64_t id = cluster_.clients().change(0, std::move(change));
+    EXPECT_TRUE(
+        cluster_.run_until([&] { return cluster_.clients().change_reply(id) != nullptr; }, 6000));
+    EXPECT_EQ(cluster_.clients().change_reply(id)->message, "");
+    return cluster_.clients().change_reply(id)->version;
   }
 };
 
@@ -329,17 +336,17 @@ TEST_F(PrimariesByAPlan, EachNewRegionElectsOneThatHasWhatItsClientsHaveSeen) {
   const std::uint64_t plan =
       change({.change = {.regions = {{"n1", "eu"}, {"n2", "eu"}, {"n3", "us"}, {"n4", "us"}}},
               .deadline = {}});
-  cluster_.change(0, {.kind = ClientChange::Kind::kCommit,
-                      .version = plan,
-                      .deadline = after_ms(cluster_.now(), 5000)});
+  cluster_.clients().change(0, {.kind = ClientChange::Kind::kCommit,
+                                .version = plan,
+                                .deadline = after_ms(cluster_.now(), 5000)});
   for (int i = 2; i < 40; ++i) {
     ASSERT_EQ(run(far + static_cast<std::size_t>(i % 2), {"INCR", "n"}), std::to_string(i));
     cluster_.run_for(50);
   }
-  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.is_settled(); }, 20'000));
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.inspect().is_settled(); }, 20'000));
   for (std::size_t node = 0; node < 4; ++node) {
     EXPECT_EQ(run_near(node, {"SET", "k", "v"}), "OK");
-    EXPECT_EQ(cluster_.site(primary_for(node)), cluster_.site(node));
+    EXPECT_EQ(cluster_.regions().site(primary_for(node)), cluster_.regions().site(node));
   }
 }
 

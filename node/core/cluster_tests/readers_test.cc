@@ -36,10 +36,10 @@ class ReadersCluster {
     cluster_.run_for(3000);
     for (const std::string& step : steps) take(step);
     for (const char* neighbour : {"SET a 1", "SET z 1"}) take(neighbour);
-    cluster_.heal_all();
+    cluster_.network().heal_all();
     for (const std::size_t other : {0U, 1U}) {
-      cluster_.hold(other, kReader, is_data);
-      cluster_.hold(kReader, other, is_data);
+      cluster_.network().hold(other, kReader, is_data);
+      cluster_.network().hold(kReader, other, is_data);
     }
     cluster_.run_for(1000);
   }
@@ -47,21 +47,22 @@ class ReadersCluster {
   void take(const std::string& step) {
     if (step == "wait") return cluster_.run_for(30'000);
     if (step == "cut") {
-      cluster_.isolate(kReader);
+      cluster_.network().isolate(kReader);
       return cluster_.run_for(5000);
     }
     const bool is_at_reader = step.starts_with("2:");
     std::vector<std::string> args = absl::StrSplit(step.substr(is_at_reader ? 2 : 0), ' ');
     if (step == "FLUSHDB") args = {redis::kFlush, ""};
-    const RedisReply reply = cluster_.command_now(is_at_reader ? kReader : 0, args);
+    const RedisReply reply = cluster_.clients().command_now(is_at_reader ? kReader : 0, args);
     EXPECT_FALSE(reply.is_error()) << step << ": " << reply.text;
     cluster_.run_for(10);
   }
 
   RedisReply command(std::vector<std::string> args) {
-    const std::uint64_t id = cluster_.command(kReader, std::move(args), kTimeoutMs, Level::kQuorum);
-    await([&] { return cluster_.command_reply(id) != nullptr; });
-    return cluster_.command_reply(id)->reply;
+    const std::uint64_t id =
+        cluster_.clients().command(kReader, std::move(args), kTimeoutMs, Level::kQuorum);
+    await([&] { return cluster_.clients().command_reply(id) != nullptr; });
+    return cluster_.clients().command_reply(id)->reply;
   }
 
   SeenLeaves by_commands() {
@@ -91,7 +92,7 @@ class ReadersCluster {
 
   ClientReadReply chunk(const storage::KeyRange& range, std::uint32_t items,
                         Level level = Level::kQuorum) {
-    VisibleScan scan(request(range, items, level), cluster_.wall(kReader));
+    VisibleScan scan(request(range, items, level), cluster_.clocks().wall(kReader));
     while (true) {
       if (auto reply = scan.on_reply(ask(scan.request())); reply.has_value()) return *reply;
       if (between_requests_) between_requests_();
@@ -129,7 +130,7 @@ class ReadersCluster {
     std::set<std::string> leaves;
     EXPECT_TRUE(feed_.advance().ok());
     for (bool more = true; more;) {
-      const FeedPage page = feed_.read(watch_, cluster_.wall(0)).value();
+      const FeedPage page = feed_.read(watch_, cluster_.clocks().wall(0)).value();
       for (const FeedEvent& event : page.events) {
         leaves.erase(event.key);
         if (!event.shown.empty()) leaves.insert(event.key);
@@ -141,8 +142,8 @@ class ReadersCluster {
 
   // Lets the writes of node 2 reach only this one of the other two nodes.
   void replicate_only_to(std::size_t node) {
-    cluster_.hold(node, 1 - node, is_data);
-    cluster_.unclog(kReader, node);
+    cluster_.network().hold(node, 1 - node, is_data);
+    cluster_.network().unclog(kReader, node);
     cluster_.run_for(10'000);
   }
   void never_exchange() { may_exchange_ = false; }
@@ -179,8 +180,8 @@ class ReadersCluster {
   void await(const std::function<bool()>& is_answered) {
     if (cluster_.run_until(is_answered, 20)) return;
     for (std::size_t other = 0; may_exchange_ && other < kReader; ++other) {
-      cluster_.unclog(other, kReader);
-      cluster_.unclog(kReader, other);
+      cluster_.network().unclog(other, kReader);
+      cluster_.network().unclog(kReader, other);
     }
     EXPECT_TRUE(cluster_.run_until(is_answered, 2 * kTimeoutMs));
   }
@@ -195,13 +196,13 @@ class ReadersCluster {
   }
   ClientReadReply ask(const ClientScan& scan) {
     ++requests_;
-    const std::uint64_t id = cluster_.scan(kReader, scan);
-    await([&] { return cluster_.read_reply(id) != nullptr; });
-    return *cluster_.read_reply(id);
+    const std::uint64_t id = cluster_.clients().scan(kReader, scan);
+    await([&] { return cluster_.clients().read_reply(id) != nullptr; });
+    return *cluster_.clients().read_reply(id);
   }
 
   Cluster cluster_;
-  Feed feed_{cluster_.engine(0), cluster_.ring().catalog(), {}};
+  Feed feed_{cluster_.disks().engine(0), cluster_.ring().catalog(), {}};
   Watch watch_ = feed_.open(path({}), std::nullopt).value();
   std::optional<ClientReadReply> snapshot_;
   std::set<std::string> scanned_keys_;

@@ -42,43 +42,47 @@ class Rebuild : public testing::Test {
     options.ttl_ms = ttl_ms;
     for (std::size_t i = 0; i < keys; ++i) {
       const std::string key = absl::StrCat("k", i * 7919 % keys);
-      ASSERT_EQ(cluster_->write_now(0, key, value, options).outcome, Outcome::kApplied);
+      ASSERT_EQ(cluster_->clients().write_now(0, key, value, options).outcome, Outcome::kApplied);
     }
   }
   void fill(std::size_t keys, std::size_t value_bytes) {
     write_all(keys, std::string(value_bytes, 'v'));
   }
   void run(const std::vector<std::string>& command) {
-    const RedisReply reply = cluster_->command_now(0, command);
+    const RedisReply reply = cluster_->clients().command_now(0, command);
     ASSERT_FALSE(reply.is_error()) << reply.text;
   }
 
   // Returns the node's work since the last call, once the cluster is at rest.
   Work settle(std::size_t node = kTarget) {
     // Comparing the replicas reads all their data, so it is done seldom.
-    for (int i = 0; i < 100 && !(cluster_->clocks_are_equal() && cluster_->is_quiet()); ++i)
+    for (int i = 0;
+         i < 100 && !(cluster_->inspect().clocks_are_equal() && cluster_->inspect().is_quiet());
+         ++i)
       cluster_->run_for(2000);
-    EXPECT_TRUE(cluster_->is_quiet()) << cluster_->difference();
+    EXPECT_TRUE(cluster_->inspect().is_quiet()) << cluster_->inspect().difference();
     return meter_.take(node);
   }
 
   // Pages then take long enough for maintenance to run many times during a transfer.
   void delay_pages(std::size_t from, std::int64_t ms, std::size_t to = kTarget) {
-    cluster_->set_link_faults(from, to, {.min_delay_us = ms * 1000, .max_delay_us = ms * 1000});
+    cluster_->network().set_link_faults(from, to,
+                                        {.min_delay_us = ms * 1000, .max_delay_us = ms * 1000});
   }
   void lose_disk() {
     settle();
-    cluster_->crash(kTarget, sim::Disk::kWiped);
-    ASSERT_TRUE(cluster_->start(kTarget));
+    cluster_->processes().crash(kTarget, sim::Disk::kWiped);
+    ASSERT_TRUE(cluster_->processes().start(kTarget));
   }
   void go_away() {
     settle();
-    cluster_->isolate(kTarget);
+    cluster_->network().isolate(kTarget);
     cluster_->run_for(2000);
   }
   void await_objects(std::uint64_t count) {
     ASSERT_TRUE(cluster_->run_until(
-        [&] { return cluster_->status(kTarget).anti_entropy.objects_received >= count; }, 60'000));
+        [&] { return cluster_->inspect().status(kTarget).anti_entropy.objects_received >= count; },
+        60'000));
   }
 
   sim::WorkMeter meter_;
@@ -135,7 +139,7 @@ TEST_P(LinearWork, AfterAnOutage) {
   go_away();
   fill(GetParam().keys, GetParam().value_bytes);
   for (const std::size_t source : {0, 1}) delay_pages(source, 20);
-  cluster_->heal_all();
+  cluster_->network().heal_all();
   expect_linear(settle());
 }
 
@@ -148,9 +152,9 @@ TEST_P(LinearWork, AfterAnOutageThatOutlastedTheLog) {
   fill(keys, value_bytes);
   cluster_->run_for(2000);
   for (const std::size_t source : {0, 1}) delay_pages(source, 20);
-  cluster_->heal_all();
+  cluster_->network().heal_all();
   const Work work = settle();
-  EXPECT_GT(cluster_->status(kTarget).anti_entropy.full_transfers, 0U);
+  EXPECT_GT(cluster_->inspect().status(kTarget).anti_entropy.full_transfers, 0U);
   expect_linear(work);
   EXPECT_LE(work.log_entries, 1000U) << "each may also be a gap in the clock";
 }
@@ -164,9 +168,10 @@ TEST_P(LinearWork, WhenAPartitionMoves) {
   for (const std::size_t source : {0, 1}) delay_pages(source, 20);
   const auto change = [&](ClientChange asked) {
     asked.deadline = after_ms(cluster.now(), 5000);
-    const std::uint64_t id = cluster.change(0, std::move(asked));
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.change_reply(id) != nullptr; }, 6000));
-    ASSERT_EQ(cluster.change_reply(id)->message, "");
+    const std::uint64_t id = cluster.clients().change(0, std::move(asked));
+    ASSERT_TRUE(
+        cluster.run_until([&] { return cluster.clients().change_reply(id) != nullptr; }, 6000));
+    ASSERT_EQ(cluster.clients().change_reply(id)->message, "");
   };
   ClientChange plan;
   plan.change.adds.push_back({.id = "n3", .zone = ""});
@@ -174,7 +179,7 @@ TEST_P(LinearWork, WhenAPartitionMoves) {
   change(
       {.kind = ClientChange::Kind::kCommit, .version = cluster.ring().version(), .deadline = {}});
   cluster.run_for(100);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.is_settled(); }, 60'000));
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.inspect().is_settled(); }, 60'000));
   expect_linear(settle());
 }
 
@@ -197,9 +202,9 @@ class FailingSource : public Rebuild, public testing::WithParamInterface<std::si
   }
 
   void expect_rest_soon() {
-    EXPECT_TRUE(cluster_->run_until([&] { return cluster_->is_fit(kTarget, kOnly); },
+    EXPECT_TRUE(cluster_->run_until([&] { return cluster_->inspect().is_fit(kTarget, kOnly); },
                                     kPageMs * static_cast<std::int64_t>(kKeys)));
-    EXPECT_EQ(cluster_->objects(kTarget, kOnly).size(), kKeys);
+    EXPECT_EQ(cluster_->inspect().objects(kTarget, kOnly).size(), kKeys);
     EXPECT_LE(meter_.take(kTarget).objects_received, kKeys + 5);
   }
 };
@@ -207,12 +212,12 @@ class FailingSource : public Rebuild, public testing::WithParamInterface<std::si
 INSTANTIATE_TEST_SUITE_P(Nodes, FailingSource, testing::Values(0, 1));
 
 TEST_P(FailingSource, Dies) {
-  cluster_->crash(GetParam(), sim::Disk::kKept);
+  cluster_->processes().crash(GetParam(), sim::Disk::kKept);
   expect_rest_soon();
 }
 
 TEST_P(FailingSource, FallsSilent) {
-  cluster_->block(GetParam(), kTarget, true);
+  cluster_->network().block(GetParam(), kTarget, true);
   expect_rest_soon();
 }
 
@@ -229,9 +234,9 @@ TEST_P(FailingSource, BothBecomeSlow) {
 }
 
 TEST_P(FailingSource, BothAreCutOffAndOneReturns) {
-  cluster_->isolate(kTarget);
+  cluster_->network().isolate(kTarget);
   cluster_->run_for(10'000);
-  cluster_->heal(GetParam(), kTarget);
+  cluster_->network().heal(GetParam(), kTarget);
   cluster_->run_for(500);
   expect_rest_soon();
 }
@@ -261,17 +266,17 @@ INSTANTIATE_TEST_SUITE_P(LogAndFullTransfer, LargeLocalObjects, testing::Bool())
 TEST_P(LargeLocalObjects, AreDeletedAFewAtATime) {
   const auto key = [](std::size_t i) { return absl::StrCat("siblings:", i); };
   for (std::size_t i = 0; i < kKeys; ++i)
-    cluster_->write_now(0, key(i), std::string(kValueBytes, 'v'));
+    cluster_->clients().write_now(0, key(i), std::string(kValueBytes, 'v'));
   go_away();
-  for (std::size_t i = 0; i < kKeys; ++i) cluster_->write_now(0, key(i), std::nullopt);
+  for (std::size_t i = 0; i < kKeys; ++i) cluster_->clients().write_now(0, key(i), std::nullopt);
   cluster_->run_for(2000);
-  cluster_->heal_all();
+  cluster_->network().heal_all();
   // A deleted object may stay for its context, so this counts the keys that lose their values.
   std::size_t left = kKeys;
   std::size_t most = 0;
   ASSERT_TRUE(cluster_->run_until(
       [&] {
-        const std::size_t now = cluster_->replica(kTarget, kOnly).live_keys;
+        const std::size_t now = cluster_->inspect().replica(kTarget, kOnly).live_keys;
         most = std::max(most, std::exchange(left, now) - now);
         return left == 0;
       },
@@ -286,9 +291,9 @@ TEST_P(LargeLocalObjects, OfARedisDatabaseAreDeletedAFewAtATime) {
   go_away();
   for (std::size_t i = 0; i < kKeys; ++i) run({"DEL", absl::StrCat(i)});
   cluster_->run_for(2000);
-  cluster_->heal_all();
+  cluster_->network().heal_all();
   EXPECT_LE(settle().most_objects_erased, 4 * kMostInOneStep) << "four pages may share a commit";
-  EXPECT_TRUE(cluster_->objects(kTarget, kOnly).empty());
+  EXPECT_TRUE(cluster_->inspect().objects(kTarget, kOnly).empty());
 }
 
 // ---- Other background tasks -------------------------------------------------------------------------
@@ -307,7 +312,7 @@ class LargeGarbage : public Rebuild {
   }
   void expect_removed_in_turns(std::size_t objects_per_key = 1) {
     cluster_->run_for(30'000);
-    EXPECT_TRUE(cluster_->objects(0, kOnly).empty());
+    EXPECT_TRUE(cluster_->inspect().objects(0, kOnly).empty());
     EXPECT_LE(meter_.take(0).most_objects_erased, objects_per_key * (kTurnBytes / kMegabyte + 4));
   }
 

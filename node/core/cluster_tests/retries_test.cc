@@ -27,21 +27,21 @@ class ThreeNodes : public Cluster {
  public:
   explicit ThreeNodes(const ClusterOptions& options = with_format(kLatestFormat))
       : Cluster(options) {
-    set_wall_offset(kFast, kSkewMs);
+    clocks().set_wall_offset(kFast, kSkewMs);
     run_for(3'000);
   }
 
   void stall_to(std::size_t node) {
-    for (std::size_t other = 0; other < size(); ++other) clog(other, node);
+    for (std::size_t other = 0; other < size(); ++other) network().clog(other, node);
   }
   void stall(std::size_t node) {
     stall_to(node);
-    for (std::size_t other = 0; other < size(); ++other) clog(node, other);
+    for (std::size_t other = 0; other < size(); ++other) network().clog(node, other);
   }
   void meet() {
-    heal_all();
+    network().heal_all();
     run_for(5'000);
-    EXPECT_EQ(difference(), "");
+    EXPECT_EQ(inspect().difference(), "");
   }
 
   Outcome attempt(std::size_t node, const std::string& key, std::optional<std::string> value,
@@ -49,18 +49,18 @@ class ThreeNodes : public Cluster {
     options.timeout_ms = 20;
     options.request_id = "id";
     options.is_first_attempt = true;
-    return write_now(node, key, std::move(value), std::move(options)).outcome;
+    return clients().write_now(node, key, std::move(value), std::move(options)).outcome;
   }
   Outcome retry(std::size_t node, const std::string& key, std::optional<std::string> value,
                 WriteOptions options = {}) {
     options.request_id = "id";
-    return write_now(node, key, std::move(value), std::move(options)).outcome;
+    return clients().write_now(node, key, std::move(value), std::move(options)).outcome;
   }
   void put(std::size_t node, const std::string& key, std::optional<std::string> value) {
-    ASSERT_EQ(write_now(node, key, std::move(value)).outcome, Outcome::kApplied);
+    ASSERT_EQ(clients().write_now(node, key, std::move(value)).outcome, Outcome::kApplied);
   }
   Values get(const std::string& key, Level level = Level::kQuorum) {
-    const ClientReadReply reply = read_now(kSpare, key, level);
+    const ClientReadReply reply = clients().read_now(kSpare, key, level);
     Values values;
     for (const Version& version : reply.items.at(0).versions)
       if (version.value.has_value()) values.push_back(*version.value);
@@ -71,7 +71,7 @@ class ThreeNodes : public Cluster {
     upgrade.kind = ClientChange::Kind::kUpgrade;
     upgrade.deadline = after_ms(now(), 5'000);
     upgrade.known_formats = {{"n2", kLatestFormat}, {"n3", kLatestFormat}};
-    change(0, upgrade);
+    clients().change(0, upgrade);
     run_for(5'000);
     ASSERT_EQ(ring().format(), kLatestFormat);
   }
@@ -136,8 +136,9 @@ TEST(Retries, OrderAnAttemptAtARegisterWithAStaleToken) {
 TEST(Retries, OrderAnAttemptAfterAllNodesHaveRestarted) {
   ThreeNodes nodes;
   lose_unnoticed(nodes, "k", "second");
-  for (std::size_t node = 0; node < nodes.size(); ++node) nodes.stop(node);
-  for (std::size_t node = 0; node < nodes.size(); ++node) ASSERT_TRUE(nodes.start(node));
+  for (std::size_t node = 0; node < nodes.size(); ++node) nodes.processes().stop(node);
+  for (std::size_t node = 0; node < nodes.size(); ++node)
+    ASSERT_TRUE(nodes.processes().start(node));
   nodes.meet();
   ASSERT_EQ(nodes.retry(kSpare, "k", "second"), Outcome::kApplied);
   EXPECT_EQ(nodes.get("k", Level::kAll), Values{"second"});
@@ -157,8 +158,8 @@ TEST(Retries, DoNotUndoWhatWasWrittenAfterTheyWereOrdered) {
 // The third replica gets the two writes in the wrong order, so the attempt loses there.
 TEST(Retries, OfAnAcknowledgedPutDoNotUndoALaterOne) {
   ThreeNodes nodes;
-  nodes.clog(kStalled, kFast);
-  nodes.hold(kSpare, kFast, is_anti_entropy);
+  nodes.network().clog(kStalled, kFast);
+  nodes.network().hold(kSpare, kFast, is_anti_entropy);
   ASSERT_EQ(nodes.attempt(kStalled, "k", "first"), Outcome::kApplied);
   nodes.put(kFast, "k", "second");
   nodes.meet();
@@ -189,10 +190,10 @@ TEST(Retries, CountOnceAfterTheFirstNodeHasLostPower) {
       const WriteOptions options{.durability = Durability::kDisk, .token = {}};
       nodes.stall(kFast);
       ASSERT_EQ(nodes.attempt(kFast, key, "5", options), Outcome::kUnknown);
-      nodes.crash(kFast, Disk::kUnsyncedLost);
+      nodes.processes().crash(kFast, Disk::kUnsyncedLost);
       ASSERT_EQ(nodes.retry(kSpare, key, "5", options), Outcome::kApplied);
-      ASSERT_TRUE(nodes.start(kFast));
-      ASSERT_FALSE(nodes.object(kFast, nodes.place(key)).versions.empty());
+      ASSERT_TRUE(nodes.processes().start(kFast));
+      ASSERT_FALSE(nodes.inspect().object(kFast, nodes.keys().place(key)).versions.empty());
       nodes.meet();
       EXPECT_EQ(nodes.get(key, Level::kAll), Values{"5"});
     }
@@ -219,10 +220,10 @@ TEST(Retries, WithoutTheFirstAttemptFlagCountOnceAfterAPowerLoss) {
     const WriteOptions options{.level = Level::kOne, .durability = Durability::kDisk, .token = {}};
     nodes.stall(kFast);
     ASSERT_EQ(nodes.retry(kFast, "counter:k", "5", options), Outcome::kApplied);
-    nodes.crash(kFast, Disk::kUnsyncedLost);
+    nodes.processes().crash(kFast, Disk::kUnsyncedLost);
     nodes.run_for(2 * kSkewMs);
     ASSERT_EQ(nodes.retry(kSpare, "counter:k", "5", options), Outcome::kApplied);
-    ASSERT_TRUE(nodes.start(kFast));
+    ASSERT_TRUE(nodes.processes().start(kFast));
     nodes.meet();
     EXPECT_EQ(nodes.get("counter:k", Level::kAll), Values{"5"}) << "seed " << seed;
   }
@@ -233,13 +234,14 @@ TEST(Retries, CountOnceIfAllReplicasHadDeniedTheFirstAttempt) {
   ThreeNodes nodes;
   const WriteOptions options{.durability = Durability::kDisk, .timeout_ms = 20, .token = {}};
   for (const std::size_t other : {kStalled, kSpare})
-    nodes.hold(kFast, other,
-               [](const Message& message) { return is_push(message) || is_anti_entropy(message); });
+    nodes.network().hold(kFast, other, [](const Message& message) {
+      return is_push(message) || is_anti_entropy(message);
+    });
   ASSERT_EQ(nodes.retry(kFast, "counter:k", "5", options), Outcome::kUnknown);
-  nodes.crash(kFast, Disk::kUnsyncedLost);
+  nodes.processes().crash(kFast, Disk::kUnsyncedLost);
   ASSERT_EQ(nodes.retry(kSpare, "counter:k", "5"), Outcome::kApplied);
-  ASSERT_TRUE(nodes.start(kFast));
-  ASSERT_FALSE(nodes.object(kFast, nodes.place("counter:k")).versions.empty());
+  ASSERT_TRUE(nodes.processes().start(kFast));
+  ASSERT_FALSE(nodes.inspect().object(kFast, nodes.keys().place("counter:k")).versions.empty());
   nodes.meet();
   EXPECT_EQ(nodes.get("counter:k", Level::kAll), Values{"5"});
 }
@@ -250,7 +252,7 @@ TEST(Retries, AreNotDescribedBeforeTheVote) {
   options.voted_format = kAttemptsFormat - 1;
   ThreeNodes nodes(options);
   std::size_t pushes = 0;
-  nodes.hold(kFast, kSpare, [&](const Message& message) {
+  nodes.network().hold(kFast, kSpare, [&](const Message& message) {
     if (const auto* group = std::get_if<Group>(&message.body)) {
       for (const Delta& delta : deltas_in(*group)) EXPECT_EQ(delta.attempt, Attempt{});
     }
@@ -273,8 +275,8 @@ TEST(Retries, FindTheAttemptsFromBeforeTheVote) {
   nodes.vote_on_latest_format();
   nodes.put(kSpare, "k", "second");
   for (std::size_t node = 0; node < nodes.size(); ++node) {
-    nodes.stop(node);
-    ASSERT_TRUE(nodes.start(node));
+    nodes.processes().stop(node);
+    ASSERT_TRUE(nodes.processes().start(node));
     nodes.meet();
     EXPECT_EQ(nodes.retry(node, "counter:k", "5"), Outcome::kApplied);
     EXPECT_EQ(nodes.retry(node, "k", "first"), Outcome::kApplied);
@@ -289,7 +291,7 @@ TEST(Retries, CountOnceIfTheVoteComesBetweenTwoAttempts) {
     const auto is_write = [](const Message& message) {
       return is_push(message) || is_anti_entropy(message);
     };
-    for (const std::size_t other : {kFast, kSpare}) nodes.hold(kStalled, other, is_write);
+    for (const std::size_t other : {kFast, kSpare}) nodes.network().hold(kStalled, other, is_write);
     ASSERT_EQ(nodes.attempt(kStalled, "counter:k", "5"), Outcome::kUnknown);
     nodes.vote_on_latest_format();
     nodes.stall(kStalled);
@@ -304,35 +306,38 @@ TEST(LaterWins, AlsoIfAPageBringsTheLossOfAWriteAheadOfTheWrite) {
   options.core.replication.page = {.bytes = 1, .dots = 1};
   options.core.replication.overdue_ms = 200;
   ThreeNodes cluster(options);
-  cluster.isolate(kSpare);
+  cluster.network().isolate(kSpare);
   cluster.run_for(100);
   for (const char* key : {"k", "other"})
-    cluster.write_now(kSpare, key, "old", {.level = Level::kOne, .token = {}});
+    cluster.clients().write_now(kSpare, key, "old", {.level = Level::kOne, .token = {}});
   cluster.put(kFast, "k", "first");
   bool do_pages_flow = false;
   int requests_left = 0;
-  cluster.hold(kFast, kSpare, [&](const Message& message) {
+  cluster.network().hold(kFast, kSpare, [&](const Message& message) {
     if (std::holds_alternative<SyncPage>(message.body)) return !do_pages_flow;
     if (!std::holds_alternative<SyncRequest>(message.body)) return false;
     return requests_left == 0 || requests_left-- == 0;
   });
-  cluster.hold(kSpare, kFast, [](const Message& message) { return is_push(message); });
-  cluster.heal(kFast, kSpare);
+  cluster.network().hold(kSpare, kFast, [](const Message& message) { return is_push(message); });
+  cluster.network().heal(kFast, kSpare);
   cluster.run_for(100);
   const std::uint64_t second =
-      cluster.write(kSpare, "k", "second", {.timeout_ms = 20'000, .token = {}});
+      cluster.clients().write(kSpare, "k", "second", {.timeout_ms = 20'000, .token = {}});
   cluster.run_for(1);
   do_pages_flow = true;
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.value(kSpare, "k") == "first"; }, 5'000));
+  ASSERT_TRUE(
+      cluster.run_until([&] { return cluster.inspect().value(kSpare, "k") == "first"; }, 5'000));
   requests_left = 1;
   ASSERT_TRUE(cluster.run_until(
-      [&] { return !cluster.object(kFast, cluster.place("k")).context.empty(); }, 5'000));
-  cluster.unclog(kSpare, kFast);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.write_result(second) != nullptr; }, 21'000));
-  if (cluster.write_result(second)->outcome == Outcome::kApplied)
+      [&] { return !cluster.inspect().object(kFast, cluster.keys().place("k")).context.empty(); },
+      5'000));
+  cluster.network().unclog(kSpare, kFast);
+  ASSERT_TRUE(
+      cluster.run_until([&] { return cluster.clients().write_result(second) != nullptr; }, 21'000));
+  if (cluster.clients().write_result(second)->outcome == Outcome::kApplied)
     EXPECT_EQ(cluster.get("k"), Values{"second"});
   else
-    EXPECT_EQ(cluster.write_result(second)->outcome, Outcome::kUnknown);
+    EXPECT_EQ(cluster.clients().write_result(second)->outcome, Outcome::kUnknown);
 }
 
 }  // namespace

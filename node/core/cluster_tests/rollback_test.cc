@@ -52,13 +52,15 @@ class Failover : public testing::TestWithParam<std::uint64_t> {
   }
 
   std::size_t primary_seen_by(std::size_t node) {
-    const auto id = cluster_->control(node, "k", ClientControl::FindPrimary{"redis0"});
-    return cluster_->ring().find(cluster_->answer_now(id).reply.text).value().value;
+    const auto id = cluster_->clients().control(node, "k", ClientControl::FindPrimary{"redis0"});
+    return cluster_->ring().find(cluster_->clients().answer_now(id).reply.text).value().value;
   }
   std::uint64_t ask(std::size_t node, Args args, Level level = Level::kQuorum) {
-    return cluster_->command(node, std::move(args), 15'000, level);
+    return cluster_->clients().command(node, std::move(args), 15'000, level);
   }
-  std::string answer(std::uint64_t id) { return redis::say(cluster_->answer_now(id).reply); }
+  std::string answer(std::uint64_t id) {
+    return redis::say(cluster_->clients().answer_now(id).reply);
+  }
   std::string run(std::size_t node, Args args, Level level = Level::kQuorum) {
     return answer(ask(node, std::move(args), level));
   }
@@ -85,7 +87,7 @@ class Failover : public testing::TestWithParam<std::uint64_t> {
   static constexpr char kCyPaid[] = R"(["0" nil "100" ["second"] "cy"])";
 
   void withhold_writes(std::size_t from, std::size_t to) {
-    cluster_->hold(from, to, [](const Message& message) {
+    cluster_->network().hold(from, to, [](const Message& message) {
       return is_push(message) || std::holds_alternative<SyncPage>(message.body);
     });
   }
@@ -93,20 +95,20 @@ class Failover : public testing::TestWithParam<std::uint64_t> {
   std::uint64_t run_unheard(std::size_t primary, Args args) {
     for (const std::size_t to : {(primary + 1) % 3, (primary + 2) % 3})
       withhold_writes(primary, to);
-    const Clock before = cluster_->replica(primary, kOnly).clock;
+    const Clock before = cluster_->inspect().replica(primary, kOnly).clock;
     const std::uint64_t id = ask(primary, std::move(args));
     cluster_->run_for(200);
-    EXPECT_NE(cluster_->replica(primary, kOnly).clock, before);
-    EXPECT_EQ(cluster_->command_reply(id), nullptr);
+    EXPECT_NE(cluster_->inspect().replica(primary, kOnly).clock, before);
+    EXPECT_EQ(cluster_->clients().command_reply(id), nullptr);
     return id;
   }
   void kill(std::size_t node, Disk disk = Disk::kKept) {
-    cluster_->crash(node, disk);
-    for (std::size_t to = 0; to < 3; ++to) cluster_->unclog(node, to);
+    cluster_->processes().crash(node, disk);
+    for (std::size_t to = 0; to < 3; ++to) cluster_->network().unclog(node, to);
     cluster_->run_for(100);
   }
   void revive(std::size_t node, bool keep_actors = true, bool is_same_disk = true) {
-    cluster_->restart(node, keep_actors, is_same_disk);
+    cluster_->processes().restart(node, keep_actors, is_same_disk);
     cluster_->run_for(2000);
   }
   // Only the dead primary has paid Bob, and the next one pays Cy. Afterwards `a_` is the primary.
@@ -117,15 +119,17 @@ class Failover : public testing::TestWithParam<std::uint64_t> {
     if (primary_seen_by(a_) != a_) std::swap(a_, b_);
   }
 
-  std::uint64_t rolled_back(std::size_t node) { return cluster_->status(node).rolled_back_writes; }
+  std::uint64_t rolled_back(std::size_t node) {
+    return cluster_->inspect().status(node).rolled_back_writes;
+  }
   // Lets the replicas converge, and expects this reply from the data of each.
   void expect_everywhere(const Args& read, const std::string& expected) {
-    for (int i = 0; i < 120 && !cluster_->is_quiet(); ++i) cluster_->run_for(500);
-    EXPECT_TRUE(cluster_->is_quiet()) << cluster_->difference();
+    for (int i = 0; i < 120 && !cluster_->inspect().is_quiet(); ++i) cluster_->run_for(500);
+    EXPECT_TRUE(cluster_->inspect().is_quiet()) << cluster_->inspect().difference();
     for (std::size_t node = 0; node < 3; ++node)
-      EXPECT_EQ(
-          answer(cluster_->command(node, read, 1000, Level::kOne, {}, {.may_be_stale = true})),
-          expected)
+      EXPECT_EQ(answer(cluster_->clients().command(node, read, 1000, Level::kOne, {},
+                                                   {.may_be_stale = true})),
+                expected)
           << "node " << node;
   }
 
@@ -144,9 +148,9 @@ TEST_P(Failover, AReturningPrimaryRollsBackAndJournalsItsTail) {
   revive(old_);
   expect_everywhere(books(), kCyPaid);
   EXPECT_GT(rolled_back(old_), 0U);
-  EXPECT_TRUE(std::ranges::any_of(cluster.conflicts(old_), [](const NotedConflict& noted) {
-    return noted.conflict.lost.value == "bob";
-  }));
+  EXPECT_TRUE(std::ranges::any_of(
+      cluster.inspect().conflicts(old_),
+      [](const NotedConflict& noted) { return noted.conflict.lost.value == "bob"; }));
 }
 
 TEST_P(Failover, ShardedDatabasesRollBackToo) {
@@ -188,11 +192,11 @@ TEST_P(Failover, AReadOfTheNextPrimaryDecidesToo) {
 TEST_P(Failover, ARolledBackCommandIsNeverAcknowledged) {
   sim::Cluster& cluster = start();
   const std::uint64_t id = run_unheard(old_, pay("bob"));
-  cluster.isolate(old_);
+  cluster.network().isolate(old_);
   cluster.run_for(100);
   EXPECT_EQ(run(old_, books(), Level::kOne), kBobPaid);  // Such a read does not keep the tail.
   run(a_, pay("cy"));
-  cluster.heal_all();
+  cluster.network().heal_all();
   EXPECT_THAT(answer(id), StartsWith("TIMEOUT"));
   expect_everywhere(books(), kCyPaid);
 }
@@ -223,13 +227,13 @@ TEST_P(Failover, TwoPrimariesInARowLoseTheirPowerAndTheirTails) {
 TEST_P(Failover, TheOthersServeWhileTheFormerPrimaryCatchesUp) {
   sim::Cluster& cluster = start();
   run_unheard(old_, pay("bob"));
-  cluster.isolate(old_);
+  cluster.network().isolate(old_);
   cluster.run_for(100);
   sim::WriteOptions at_one;
   at_one.level = Level::kOne;
-  cluster.write_now(old_, "plain", "kept", at_one);
+  cluster.clients().write_now(old_, "plain", "kept", at_one);
   run(a_, pay("cy"));
-  cluster.heal_all();
+  cluster.network().heal_all();
   for (const std::size_t from : {a_, b_}) withhold_writes(from, old_);
   cluster.run_for(50);
   int count = 0;
@@ -238,7 +242,7 @@ TEST_P(Failover, TheOthersServeWhileTheFormerPrimaryCatchesUp) {
       EXPECT_EQ(run(node, {"INCR", "n"}, level), absl::StrCat(++count))
           << "node " << node << ", formerly " << old_;
   EXPECT_EQ(rolled_back(old_), 0U);
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_everywhere(books(), kCyPaid);
 }
 
@@ -247,11 +251,11 @@ TEST_P(Failover, WritesOfOtherBucketsInsideTheTailSurvive) {
   run_unheard(old_, pay("bob"));
   sim::WriteOptions at_one;
   at_one.level = Level::kOne;
-  cluster.write_now(old_, "plain", "kept", at_one);
+  cluster.clients().write_now(old_, "plain", "kept", at_one);
   pay_twice();
   revive(old_);
   expect_everywhere(books(), kCyPaid);
-  EXPECT_EQ(cluster.value(b_, "plain"), "kept");
+  EXPECT_EQ(cluster.inspect().value(b_, "plain"), "kept");
 }
 
 // The sweep adds so many keys to the tail that they need a full transfer.
@@ -262,10 +266,10 @@ TEST_P(Failover, AFlushAndItsSweepAreUndone) {
   sim::Cluster& cluster = start(options);
   for (int i = 0; i < 400; ++i) run(old_, {"SADD", "set", absl::StrCat(i)});
   run_unheard(old_, {redis::kFlush, ""});
-  cluster.isolate(old_);
+  cluster.network().isolate(old_);
   cluster.run_for(3000);
   EXPECT_EQ(run(a_, {"SADD", "set", "new"}), "1");
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_everywhere({"SCARD", "set"}, "401");
   expect_everywhere(books(), kNobodyPaid);
 }
@@ -278,8 +282,8 @@ TEST_P(Failover, ARestoredTtlExpires) {
   revive(old_);
   cluster.run_for(60'000);
   expect_everywhere({"GET", "session"}, "nil");
-  for (const auto& [key, versions] : cluster.objects(old_, kOnly))
-    EXPECT_FALSE(key.starts_with(cluster.stored_by_redis("session")));
+  for (const auto& [key, versions] : cluster.inspect().objects(old_, kOnly))
+    EXPECT_FALSE(key.starts_with(cluster.keys().stored_by_redis("session")));
 }
 
 TEST_P(Failover, ATailIsRolledBackAfterTheLogsWereCut) {
@@ -287,23 +291,24 @@ TEST_P(Failover, ATailIsRolledBackAfterTheLogsWereCut) {
   options.core.max_log_entries = 2;
   sim::Cluster& cluster = start(options);
   run_unheard(old_, pay("bob"));
-  cluster.isolate(old_);
+  cluster.network().isolate(old_);
   cluster.run_for(1000);
-  ASSERT_FALSE(cluster.replica(old_, kOnly).cut.empty());
+  ASSERT_FALSE(cluster.inspect().replica(old_, kOnly).cut.empty());
   run(a_, pay("cy"));
   cluster.run_for(1000);
-  cluster.heal_all();
+  cluster.network().heal_all();
   expect_everywhere(books(), kCyPaid);
 }
 
 TEST_P(Failover, ATailIsRolledBackOnLowDisks) {
   sim::Cluster& cluster = start();
   pay_twice();
-  cluster.restart(old_, true);
-  for (std::size_t node = 0; node < 3; ++node) cluster.set_low_disk(node, "the disk is low");
+  cluster.processes().restart(old_, true);
+  for (std::size_t node = 0; node < 3; ++node)
+    cluster.nodes().set_low_disk(node, "the disk is low");
   cluster.run_for(3000);
   EXPECT_GT(rolled_back(old_), 0U);
-  for (std::size_t node = 0; node < 3; ++node) cluster.set_low_disk(node, "");
+  for (std::size_t node = 0; node < 3; ++node) cluster.nodes().set_low_disk(node, "");
   expect_everywhere(books(), kCyPaid);
 }
 
@@ -314,14 +319,14 @@ TEST_P(Failover, ARollbackSurvivesACrashAfterAnyCommit) {
     SCOPED_TRACE(commits);
     sim::Cluster& cluster = start(options);
     pay_twice();
-    cluster.crash_after_commit(
+    cluster.effects().crash_after_commit(
         [this, left = commits](std::size_t node, const Effects& effects) mutable {
           return node == old_ && !effects.batch.empty() && --left == 0;
         });
     revive(old_);
-    if (cluster.is_up(old_)) break;
+    if (cluster.nodes().is_up(old_)) break;
     const bool loses_power = GetParam() % 2 == 0;
-    if (loses_power) cluster.crash(old_, Disk::kUnsyncedLost);
+    if (loses_power) cluster.processes().crash(old_, Disk::kUnsyncedLost);
     revive(old_, !loses_power);
     expect_everywhere(books(), kCyPaid);
   }
@@ -330,11 +335,11 @@ TEST_P(Failover, ARollbackSurvivesACrashAfterAnyCommit) {
 TEST_P(Failover, ACopyOfTheDiskFromBeforeTheRollbackIsRolledBackAgain) {
   sim::Cluster& cluster = start();
   pay_twice();
-  cluster.backup(old_);
+  cluster.disks().backup(old_);
   revive(old_);
   expect_everywhere(books(), kCyPaid);
   kill(old_);
-  cluster.restore(old_);
+  cluster.disks().restore(old_);
   revive(old_, /*keep_actors=*/false, /*is_same_disk=*/false);
   expect_everywhere(books(), kCyPaid);
 }
@@ -342,10 +347,10 @@ TEST_P(Failover, ACopyOfTheDiskFromBeforeTheRollbackIsRolledBackAgain) {
 TEST_P(Failover, MessagesMayBeLostRepeatedAndReordered) {
   sim::Cluster& cluster = start();
   pay_twice();
-  cluster.set_faults({200, 200, true, 50, 20'000, 200});
+  cluster.network().set_faults({200, 200, true, 50, 20'000, 200});
   revive(old_);
   cluster.run_for(20'000);
-  cluster.set_faults({});
+  cluster.network().set_faults({});
   expect_everywhere(books(), kCyPaid);
 }
 
@@ -367,7 +372,7 @@ TEST_P(Failover, ACommandThatReachedOneFollowerComesFirst) {
 TEST_P(Failover, DeletesAreAcknowledgedWhileLowDisksChangeTheirTimeline) {
   sim::Cluster& cluster = start();
   for (int i = 0; i < 60; ++i) run(old_, {"SET", absl::StrCat("k", i), "v"}, Level::kAll);
-  for (const std::size_t node : {a_, b_}) cluster.set_low_disk(node, "the disk is low");
+  for (const std::size_t node : {a_, b_}) cluster.nodes().set_low_disk(node, "the disk is low");
   cluster.run_for(500);
   EXPECT_EQ(run(old_, {"SET", "note", "kept"}, Level::kOne), "OK");
   kill(old_);
@@ -375,7 +380,7 @@ TEST_P(Failover, DeletesAreAcknowledgedWhileLowDisksChangeTheirTimeline) {
     if (i == 10) revive(old_);
     ASSERT_EQ(run(a_, {"DEL", absl::StrCat("k", i)}), "1") << i;
   }
-  for (const std::size_t node : {a_, b_}) cluster.set_low_disk(node, "");
+  for (const std::size_t node : {a_, b_}) cluster.nodes().set_low_disk(node, "");
   expect_everywhere({"GET", "note"}, R"("kept")");
 }
 
@@ -397,17 +402,18 @@ TEST_P(Failover, TheSuccessorMayDieAfterAnyCommit) {
     kill(old_);
     run(a_, books(), Level::kOne);
     if (primary_seen_by(a_) != a_) std::swap(a_, b_);
-    cluster.crash_after_commit(
+    cluster.effects().crash_after_commit(
         [this, left = commits](std::size_t node, const Effects& effects) mutable {
           return node == a_ && !effects.batch.empty() && --left == 0;
         });
     const std::uint64_t id = ask(a_, pay("cy"));
     cluster.run_for(1000);
-    if (cluster.command_reply(id) != nullptr) break;
-    ASSERT_FALSE(cluster.is_up(a_));
+    if (cluster.clients().command_reply(id) != nullptr) break;
+    ASSERT_FALSE(cluster.nodes().is_up(a_));
     revive(old_);
     cluster.run_for(3000);
-    EXPECT_EQ(cluster.replica(old_, kOnly).clock, cluster.replica(b_, kOnly).clock);
+    EXPECT_EQ(cluster.inspect().replica(old_, kOnly).clock,
+              cluster.inspect().replica(b_, kOnly).clock);
     const std::string seen = run(b_, books());
     EXPECT_THAT(seen, testing::AnyOf(kNobodyPaid, kBobPaid, kCyPaid));
     revive(a_);
@@ -420,12 +426,12 @@ TEST_P(Failover, AWriteAtOneKeepsTheTailThatItSaw) {
   for (const std::string member : {"second", "first"}) {
     sim::Cluster& cluster = start();
     run_unheard(old_, {"SADD", "set", "first"});
-    cluster.isolate(old_);
+    cluster.network().isolate(old_);
     cluster.run_for(1000);
     EXPECT_EQ(run(old_, {"SADD", "set", member}, Level::kOne), member == "first" ? "0" : "1");
     kill(old_);
     EXPECT_EQ(run(a_, {"SADD", "set", "other"}), "1");
-    cluster.heal_all();
+    cluster.network().heal_all();
     revive(old_);
     expect_everywhere({"SMISMEMBER", "set", "first", member, "other"}, "[1 1 1]");
   }
@@ -455,9 +461,9 @@ TEST_P(Failover, ACommandStaysIfTheReplicaThatAcknowledgedItLosesIt) {
     withhold_writes(old_, a_);
     withhold_writes(b_, a_);
     EXPECT_EQ(run(old_, {"SET", "note", "kept"}), "OK");
-    cluster.crash(b_, loss);
+    cluster.processes().crash(b_, loss);
     kill(old_);
-    cluster.heal_all();
+    cluster.network().heal_all();
     revive(b_, /*keep_actors=*/false, loss != Disk::kWiped);
     EXPECT_EQ(run(a_, pay("cy")), R"([0 100 "first" OK])");
     revive(old_);
@@ -475,7 +481,7 @@ TEST_P(Failover, ATimelineFromBeforeAResetDeposesNobody) {
     kill(node);
     storage::WriteBatch reset;
     reset.erase(storage::Family::kMeta, storage::timeline_key(kOnly));
-    ASSERT_TRUE(cluster.engine(node).commit(reset).ok());
+    ASSERT_TRUE(cluster.disks().engine(node).commit(reset).ok());
   }
   for (const std::size_t node : {old_, b_}) revive(node);
   EXPECT_EQ(run(b_, {"SET", "note", "kept"}), "OK");
@@ -491,7 +497,8 @@ TEST_P(Failover, ATailStaysOnceAnEmptyReplicaHasCopiedIt) {
   kill(b_, Disk::kWiped);
   revive(old_);
   revive(b_, /*keep_actors=*/false, /*is_same_disk=*/false);
-  ASSERT_EQ(cluster.replica(old_, kOnly).clock, cluster.replica(b_, kOnly).clock);
+  ASSERT_EQ(cluster.inspect().replica(old_, kOnly).clock,
+            cluster.inspect().replica(b_, kOnly).clock);
   kill(b_);
   revive(a_);
   revive(b_);

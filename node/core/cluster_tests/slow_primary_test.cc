@@ -25,7 +25,7 @@ class OneServer : public testing::Test, public sim::Observer {
     ask(0, "SET first 1");
     cluster_.run_for(100);
     primary_ = primary_by(0);
-    for (const NodeIndex node : cluster_.ring().replicas(cluster_.partition_of_redis("k")))
+    for (const NodeIndex node : cluster_.ring().replicas(cluster_.keys().partition_of_redis("k")))
       if (node.value != primary_) others_.push_back(node.value);
   }
   static sim::ClusterOptions options() {
@@ -53,7 +53,8 @@ class OneServer : public testing::Test, public sim::Observer {
     Ids ids;
     for (const auto line : absl::StrSplit(pipeline, '|')) {
       Words args = absl::StrSplit(line, ' ');
-      ids.push_back(cluster_.command(node, std::move(args), kRedisPatienceMs, level, {}, how));
+      ids.push_back(
+          cluster_.clients().command(node, std::move(args), kRedisPatienceMs, level, {}, how));
     }
     return ids;
   }
@@ -71,7 +72,7 @@ class OneServer : public testing::Test, public sim::Observer {
     return answers(send(node, pipeline, level));
   }
   std::size_t primary_by(std::size_t node) {
-    const std::uint64_t id = cluster_.control(node, "k", ClientControl::FindPrimary{});
+    const std::uint64_t id = cluster_.clients().control(node, "k", ClientControl::FindPrimary{});
     answers({id});
     return static_cast<std::size_t>(replies_.at(id).reply.text.back() - '1');
   }
@@ -83,7 +84,7 @@ class OneServer : public testing::Test, public sim::Observer {
   }
   // What brings writes from there to there waits for unclog().
   void hold_writes(std::size_t from, std::size_t to) {
-    cluster_.hold(from, to, [](const Message& message) {
+    cluster_.network().hold(from, to, [](const Message& message) {
       return is_push(message) || std::holds_alternative<SyncPage>(message.body);
     });
   }
@@ -99,7 +100,7 @@ class OneServer : public testing::Test, public sim::Observer {
 TEST_F(OneServer, APipelineKeepsItsOrderWhileThePrimaryIsSlow) {
   for (const Level level : {Level::kOne, Level::kQuorum})
     for (const std::int64_t pause_ms : {0, 300, 1400, 1900}) {
-      cluster_.pause(primary_, pause_ms);
+      cluster_.nodes().pause(primary_, pause_ms);
       EXPECT_EQ(ask(others_[0], "SET k 5|GET k|INCR k|DEL k|GET k|HSET k f v|HLEN k|DEL k", level),
                 "OK|\"5\"|6|1|nil|1|1|1")
           << pause_ms;
@@ -108,7 +109,8 @@ TEST_F(OneServer, APipelineKeepsItsOrderWhileThePrimaryIsSlow) {
 }
 
 TEST_F(OneServer, APipelineKeepsItsOrderWhenMessagesOvertakeEachOther) {
-  cluster_.set_faults({.repeated_permille = 100, .reordered = true, .max_delay_us = 3000});
+  cluster_.network().set_faults(
+      {.repeated_permille = 100, .reordered = true, .max_delay_us = 3000});
   for (int round = 0; round < 30; ++round)
     EXPECT_EQ(ask(round % 3U, "GET k|APPEND k a|APPEND k b|GET k|APPEND k c|GET k|DEL k"),
               "nil|1|2|\"ab\"|3|\"abc\"|1");
@@ -144,10 +146,10 @@ TEST_F(OneServer, ANodeThatReturnsShowsNothingOld) {
       const std::size_t stays = others_[1];
       EXPECT_EQ(ask(stays, "SET k old"), "OK");
       cluster_.run_for(1500);
-      cluster_.crash(away, disk);
+      cluster_.processes().crash(away, disk);
       cluster_.run_for(1500);
       EXPECT_EQ(ask(stays, "DEL k"), "1");
-      cluster_.restart(away, disk == sim::Disk::kKept);
+      cluster_.processes().restart(away, disk == sim::Disk::kKept);
       EXPECT_EQ(ask(away, "GET k"), "nil");
       cluster_.run_for(3000);
     }
@@ -155,18 +157,18 @@ TEST_F(OneServer, ANodeThatReturnsShowsNothingOld) {
 
 TEST_F(OneServer, APrimaryThatWasPausedServesNoReadBeforeItHasAsked) {
   EXPECT_EQ(ask(primary_, "SET k old"), "OK");
-  cluster_.pause(primary_, 5000);
-  cluster_.isolate(primary_);
+  cluster_.nodes().pause(primary_, 5000);
+  cluster_.network().isolate(primary_);
   cluster_.run_for(3000);
   EXPECT_EQ(ask(others_[0], "SET k new"), "OK");
   const Ids read = send(primary_, "GET k");
   cluster_.run_for(2200);
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   EXPECT_EQ(answers(read), "\"new\"");
 }
 
 TEST_F(OneServer, EachSideOfAPartitionServes) {
-  cluster_.isolate(others_[0]);
+  cluster_.network().isolate(others_[0]);
   cluster_.run_for(3000);
   EXPECT_EQ(ask(others_[0], "GET first|INCR a"), "\"1\"|1");
   EXPECT_EQ(ask(others_[1], "GET first|INCR b"), "\"1\"|1");
@@ -177,12 +179,12 @@ TEST_F(OneServer, TheNextPrimaryWaitsForWhatConnectedReplicasHoldHoweverLongItTa
   hold_writes(primary_, next);
   hold_writes(others_[1], next);
   EXPECT_EQ(ask(primary_, "INCRBY n 100", Level::kQuorum), "100");
-  cluster_.crash(primary_, sim::Disk::kKept);
+  cluster_.processes().crash(primary_, sim::Disk::kKept);
   cluster_.run_for(100);
   const Ids ids = send(others_[1], "INCR n");
   cluster_.run_for(8000);
   EXPECT_FALSE(replies_.contains(ids[0]));
-  cluster_.unclog(others_[1], next);
+  cluster_.network().unclog(others_[1], next);
   EXPECT_EQ(answers(ids), "101");
 }
 
@@ -191,11 +193,11 @@ TEST_F(OneServer, TheNextPrimaryDoesNotWaitForAReplicaThatHasGone) {
   hold_writes(primary_, next);
   hold_writes(others_[1], next);
   EXPECT_EQ(ask(primary_, "SET k v", Level::kQuorum), "OK");
-  cluster_.crash(primary_, sim::Disk::kKept);
+  cluster_.processes().crash(primary_, sim::Disk::kKept);
   cluster_.run_for(100);
   const Ids ids = send(next, "INCR n");
   cluster_.run_for(1000);
-  cluster_.crash(others_[1], sim::Disk::kKept);
+  cluster_.processes().crash(others_[1], sim::Disk::kKept);
   EXPECT_EQ(answers(ids), "1");
 }
 
@@ -206,24 +208,24 @@ TEST_F(OneServer, TheNextPrimaryGetsFromAThirdReplicaWhatItAwaitedOfOneThatHasGo
   hold_writes(primary_, third);
   hold_writes(third, next);
   EXPECT_EQ(ask(primary_, "INCRBY n 100"), "100");
-  cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000);
+  cluster_.clients().control(primary_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(100);
   const Ids ids = send(next, "INCR n");
   cluster_.run_for(100);  // the third has said that it has nothing
   ASSERT_EQ(primary_by(third), next);
-  cluster_.unclog(primary_, third);
+  cluster_.network().unclog(primary_, third);
   cluster_.run_for(500);
-  cluster_.crash(primary_, sim::Disk::kKept);
+  cluster_.processes().crash(primary_, sim::Disk::kKept);
   cluster_.run_for(1000);
-  cluster_.unclog(third, next);
+  cluster_.network().unclog(third, next);
   EXPECT_EQ(answers(ids), "101");
 }
 
 TEST_F(OneServer, ANodeThatIsStillTakenForThePrimarySaysThatItIsNot) {
-  for (const std::size_t other : others_) cluster_.block(primary_, other, true);
-  cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000);
+  for (const std::size_t other : others_) cluster_.network().block(primary_, other, true);
+  cluster_.clients().control(primary_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(20);
-  for (const std::size_t other : others_) cluster_.block(primary_, other, false);
+  for (const std::size_t other : others_) cluster_.network().block(primary_, other, false);
   for (const std::size_t other : others_) ASSERT_EQ(primary_by(other), primary_);
   EXPECT_EQ(ask(others_[0], "INCR n"), "1");
   EXPECT_NE(primary_by(others_[1]), primary_);
@@ -235,7 +237,7 @@ TEST_F(OneServer, AReplicaThatIsFarBehindLeavesTheLeadToTheOneThatHasMost) {
   hold_writes(others_[1], behind);
   EXPECT_EQ(ask(primary_, numbered("SADD many", 1100) + "|INCRBY n 100", Level::kQuorum),
             "1100|100");
-  cluster_.crash(primary_, sim::Disk::kKept);
+  cluster_.processes().crash(primary_, sim::Disk::kKept);
   cluster_.run_for(100);
   EXPECT_EQ(ask(behind, "INCR n|GET n"), "101|\"101\"");
   EXPECT_EQ(primary_by(behind), others_[1]);
@@ -283,18 +285,18 @@ TEST_F(OneServer, AKeyDoesNotExpireBetweenTheStepsOfACommand) {
 
 TEST_F(OneServer, UpkeepTakesNothingFromACommandInParts) {
   for (const bool is_deleted_elsewhere : {false, true}) {
-    const std::string at = absl::StrCat(cluster_.wall(primary_).ms + 500);
+    const std::string at = absl::StrCat(cluster_.clocks().wall(primary_).ms + 500);
     ask(primary_, absl::StrCat(numbered("SADD a", 50), "|", numbered("SADD b", 50), "|PEXPIREAT a ",
                                at, "|PEXPIREAT b ", at));
     // Whoever has set a time deletes the key.
     if (is_deleted_elsewhere)
-      answers({cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000)});
+      answers({cluster_.clients().control(primary_, "k", ClientControl::HandOver{}, 30'000)});
     ASSERT_EQ(ask(others_[0], "EXISTS a b"), "2");
     const std::size_t primary = primary_by(others_[0]);
     ASSERT_EQ(primary != primary_, is_deleted_elsewhere);
     const Ids ids = send(primary, numbered("SDIFFSTORE difference a", 1500) + " b");
     while (!replies_.contains(ids[0])) {
-      cluster_.pause(primary, 20);
+      cluster_.nodes().pause(primary, 20);
       cluster_.run_for(20);
     }
     EXPECT_EQ(answers(ids), "0") << is_deleted_elsewhere;
@@ -336,13 +338,13 @@ TEST_F(OneServer, ACrashAtAnyStepOfACommandTakesNothingFromItsSources) {
       ASSERT_TRUE(cluster_.run_until(
           [&] { return commits_[primary] >= last || replies_.contains(ids[0]); }, 5000));
       is_done = replies_.count(ids[0]);
-      if (steps % 2 == 0) cluster_.pause(primary, 10);  // what it has sent arrives
+      if (steps % 2 == 0) cluster_.nodes().pause(primary, 10);  // what it has sent arrives
       if (steps % 2 == 0) cluster_.run_for(5);
-      cluster_.crash(primary, sim::Disk::kKept);
+      cluster_.processes().crash(primary, sim::Disk::kKept);
       cluster_.run_for(100);
       const std::string meanwhile = ask((primary + 1) % 3, each.count);
       ASSERT_TRUE(each.needs_its_node || meanwhile == "30") << meanwhile;
-      cluster_.restart(primary, true);
+      cluster_.processes().restart(primary, true);
       cluster_.run_for(2000);
       ASSERT_EQ(ask(primary, each.count), "30");
     }
@@ -365,9 +367,9 @@ TEST_F(OneServer, ADestinationAmongTheSourcesIsReplaced) {
 // Writes that found the window full come later than those after them, by anti-entropy.
 TEST_F(OneServer, RenameKeepsItsSourceUntilAnotherReplicaHasTheDestination) {
   ask(primary_, numbered("SADD new", 100), Level::kAll);
-  const std::string live = cluster_.stored_by_redis("live");
+  const std::string live = cluster_.keys().stored_by_redis("live");
   for (const std::size_t other : others_)
-    cluster_.hold(primary_, other, [live](const Message& message) {
+    cluster_.network().hold(primary_, other, [live](const Message& message) {
       const auto* group = std::get_if<Group>(&message.body);
       return group != nullptr ? group->writes.find(live) != std::string::npos
                               : std::holds_alternative<SyncPage>(message.body);
@@ -375,17 +377,17 @@ TEST_F(OneServer, RenameKeepsItsSourceUntilAnotherReplicaHasTheDestination) {
   send(primary_, "RENAME new live");
   cluster_.run_for(500);
   EXPECT_EQ(ask(primary_, "INCR unrelated"), "1");
-  cluster_.crash(primary_, sim::Disk::kWiped);
+  cluster_.processes().crash(primary_, sim::Disk::kWiped);
   cluster_.run_for(100);
   EXPECT_EQ(ask(others_[0], "SCARD new"), "100");
-  cluster_.crash(others_[1], sim::Disk::kKept);
+  cluster_.processes().crash(others_[1], sim::Disk::kKept);
   EXPECT_EQ(ask(others_[0], "RENAME new live|SCARD live"), "OK|100") << "alone it waits for nobody";
 }
 
 TEST_F(OneServer, RenameEndsAlthoughNoOtherReplicaTakesWrites) {
   ask(primary_, numbered("SADD new", 100), Level::kAll);
   for (const std::size_t other : others_)
-    cluster_.hold(primary_, other, [](const Message& message) {
+    cluster_.network().hold(primary_, other, [](const Message& message) {
       return is_push(message) || std::holds_alternative<SyncPage>(message.body);
     });
   const Ids renamed = send(primary_, "RENAME new live");
@@ -409,10 +411,10 @@ TEST_F(OneServer, ACommandTooLargeForOneMessageIsExecutedByThePrimaryInItsOrder)
 
 TEST_F(OneServer, ACommandTooLargeForOneMessageFollowsAPrimaryThatStops) {
   const std::string key(kMaxSentBytes / 7, 'k');
-  cluster_.pause(primary_, 100);
+  cluster_.nodes().pause(primary_, 100);
   const Ids ids = send(others_[1], numbered("SADD set", 8, key));
   cluster_.run_for(10);
-  answers({cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000)});
+  answers({cluster_.clients().control(primary_, "k", ClientControl::HandOver{}, 30'000)});
   EXPECT_EQ(answers(ids), "8");
 }
 
@@ -421,30 +423,33 @@ TEST_F(OneServer, APrimaryThatStopsFinishesWhatItHasBegun) {
   const Ids renamed = send(others_[1], "RENAME new live");
   ASSERT_TRUE(cluster_.run_until(
       [&] {
-        const auto all = cluster_.objects(primary_, cluster_.partition_of_redis("live"));
-        const auto first = all.lower_bound(cluster_.stored_by_redis("live"));
-        return first != all.end() && first->first.starts_with(cluster_.stored_by_redis("live"));
+        const auto all =
+            cluster_.inspect().objects(primary_, cluster_.keys().partition_of_redis("live"));
+        const auto first = all.lower_bound(cluster_.keys().stored_by_redis("live"));
+        return first != all.end() &&
+               first->first.starts_with(cluster_.keys().stored_by_redis("live"));
       },
       1000));
   ASSERT_FALSE(replies_.contains(renamed[0]));
-  const std::uint64_t left = cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000);
+  const std::uint64_t left =
+      cluster_.clients().control(primary_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(1);
   const Ids counted = send(others_[0], "SCARD live|EXISTS new");
   EXPECT_EQ(ask(others_[0], "INCR unrelated"), "1");
   EXPECT_FALSE(replies_.contains(renamed[0])) << "other keys do not wait for it";
   answers({left});
   cluster_.run_for(5);
-  cluster_.crash(primary_, sim::Disk::kKept);
+  cluster_.processes().crash(primary_, sim::Disk::kKept);
   EXPECT_EQ(answers(renamed), "OK");
   EXPECT_EQ(answers(counted), "600|0");
 }
 
 TEST_F(OneServer, AnAnswerThatWasLostEndsItsConnectionSoonAndAReadIsAskedAgain) {
-  cluster_.block(primary_, others_[0], true);
+  cluster_.network().block(primary_, others_[0], true);
   const Ids write = send(others_[0], "INCR n");
   const Ids read = send(others_[0], "GET first");
   cluster_.run_for(1500);
-  cluster_.block(primary_, others_[0], false);
+  cluster_.network().block(primary_, others_[0], false);
   cluster_.run_for(1500);
   EXPECT_TRUE(replies_.contains(write[0]));
   EXPECT_EQ(answers(write), "lost");
@@ -453,10 +458,10 @@ TEST_F(OneServer, AnAnswerThatWasLostEndsItsConnectionSoonAndAReadIsAskedAgain) 
 }
 
 TEST_F(OneServer, WhatFollowsACommandOfUnknownOutcomeIsNotExecuted) {
-  cluster_.pause(primary_, 500);
+  cluster_.nodes().pause(primary_, 500);
   const Ids ids = send(others_[0], "INCR a|GET a", Level::kOne);
   cluster_.run_for(100);
-  cluster_.crash(primary_, sim::Disk::kKept);
+  cluster_.processes().crash(primary_, sim::Disk::kKept);
   EXPECT_EQ(answers(ids), "lost|lost");
   --connections_;
   EXPECT_TRUE(ask(others_[0], "INCR b").starts_with("TRYAGAIN"));
@@ -464,14 +469,15 @@ TEST_F(OneServer, WhatFollowsACommandOfUnknownOutcomeIsNotExecuted) {
 }
 
 TEST_F(OneServer, AWriteForTheDiskSurvivesALossOfPowerEverywhere) {
-  for (std::size_t node = 0; node < 3; ++node) cluster_.set_sync_time(node, 50'000);
+  for (std::size_t node = 0; node < 3; ++node) cluster_.disks().set_sync_time(node, 50'000);
   for (int round = 1; round <= 6; ++round) {
     const Level level = round % 2 == 0 ? Level::kOne : Level::kAll;
     const Ids ids = send(round % 3U, "INCR n", level, {.durability = Durability::kDisk});
     EXPECT_EQ(answers(ids), absl::StrCat(round));
     EXPECT_EQ(replies_.at(ids[0]).acks, level == Level::kOne ? 1U : 3U);
-    for (std::size_t node = 0; node < 3; ++node) cluster_.crash(node, sim::Disk::kUnsyncedLost);
-    for (std::size_t node = 0; node < 3; ++node) cluster_.restart(node, false);
+    for (std::size_t node = 0; node < 3; ++node)
+      cluster_.processes().crash(node, sim::Disk::kUnsyncedLost);
+    for (std::size_t node = 0; node < 3; ++node) cluster_.processes().restart(node, false);
     cluster_.run_for(4000);
   }
 }

@@ -36,13 +36,14 @@ class StrictRequests : public ::testing::Test {
   }
   void expect_numbers(std::size_t at, int first, int last, bool is_first = false) {
     for (int number = first; number <= last; ++number) {
-      const WriteResult result = cluster_->write_now(at, kKey, "1", request(number, is_first));
+      const WriteResult result =
+          cluster_->clients().write_now(at, kKey, "1", request(number, is_first));
       ASSERT_EQ(result.sum, number) << result.message;
     }
   }
   void change(ClientChange asked) {
     asked.deadline = after_ms(cluster_->now(), 5000);
-    cluster_->change(0, std::move(asked));
+    cluster_->clients().change(0, std::move(asked));
     cluster_->run_for(5000);
   }
 
@@ -54,18 +55,18 @@ TEST_F(StrictRequests, AllAreRememberedForTheWindowWhileTheVersionStaysSmall) {
   start();
   for (int number = 1; number <= 200; ++number) {
     expect_numbers(node(0), number, number);
-    const Object object = cluster_->object(node(0), cluster_->place(kKey));
+    const Object object = cluster_->inspect().object(node(0), cluster_->keys().place(kKey));
     ASSERT_LE(object.versions.at(0).lineage->requests.size(),
               options_.core.requests.archive_batch + 1);
   }
   cluster_->run_for(kWindowMs - 5000);
   expect_numbers(node(1), 1, 201);
-  EXPECT_EQ(cluster_->write_now(node(2), kKey, "2", request(1)).code,
+  EXPECT_EQ(cluster_->clients().write_now(node(2), kKey, "2", request(1)).code,
             absl::StatusCode::kInvalidArgument);
   cluster_->run_for(2 * kWindowMs);
   for (std::size_t at = 0; at < 3; ++at) {
-    EXPECT_EQ(cluster_->status(at).request_ids, 0U);
-    EXPECT_EQ(cluster_->status(at).request_filter_bytes, 0U);
+    EXPECT_EQ(cluster_->inspect().status(at).request_ids, 0U);
+    EXPECT_EQ(cluster_->inspect().status(at).request_filter_bytes, 0U);
   }
 }
 
@@ -73,20 +74,20 @@ TEST_F(StrictRequests, ManyAtOnceCountOnce) {
   start();
   std::vector<std::uint64_t> sent(1200);
   for (std::size_t i = 0; i < sent.size(); ++i)
-    sent[i] = cluster_->write(node(0), kKey, "1", request(1 + static_cast<int>(i % 600)));
+    sent[i] = cluster_->clients().write(node(0), kKey, "1", request(1 + static_cast<int>(i % 600)));
   cluster_->run_for(1100);
   for (std::size_t i = 0; i < sent.size(); ++i)
-    ASSERT_EQ(cluster_->write_result(sent[i])->sum, 1 + static_cast<int>(i % 600));
+    ASSERT_EQ(cluster_->clients().write_result(sent[i])->sum, 1 + static_cast<int>(i % 600));
 }
 
 TEST_F(StrictRequests, ACoordinatorThatMissedThemAsksTheOthers) {
   start();
-  cluster_->cut(node(0), node(1));
-  cluster_->hold(node(2), node(1), is_anti_entropy);
+  cluster_->network().cut(node(0), node(1));
+  cluster_->network().hold(node(2), node(1), is_anti_entropy);
   expect_numbers(node(0), 1, 40);
-  cluster_->crash(node(0), Disk::kKept);
+  cluster_->processes().crash(node(0), Disk::kKept);
   cluster_->run_for(500);
-  ASSERT_EQ(cluster_->status(node(1)).request_ids, 0U);
+  ASSERT_EQ(cluster_->inspect().status(node(1)).request_ids, 0U);
   expect_numbers(node(1), 41, 42);
   expect_numbers(node(1), 1, 20);
   expect_numbers(node(1), 21, 43, /*is_first=*/true);  // These were overtaken by their retries.
@@ -96,13 +97,13 @@ TEST_F(StrictRequests, SurviveTheLossOfEveryDiskInTurnAndARestart) {
   start();
   expect_numbers(0, 1, 40);
   for (std::size_t at = 0; at < 3; ++at) {
-    cluster_->crash(at, Disk::kWiped);
-    cluster_->start(at);
+    cluster_->processes().crash(at, Disk::kWiped);
+    cluster_->processes().start(at);
     cluster_->run_for(5000);
-    ASSERT_EQ(cluster_->status(at).strict_waiting, 0U);
+    ASSERT_EQ(cluster_->inspect().status(at).strict_waiting, 0U);
   }
-  for (std::size_t at = 0; at < 3; ++at) cluster_->stop(at);
-  for (std::size_t at = 0; at < 3; ++at) cluster_->start(at);
+  for (std::size_t at = 0; at < 3; ++at) cluster_->processes().stop(at);
+  for (std::size_t at = 0; at < 3; ++at) cluster_->processes().start(at);
   cluster_->run_for(2000);
   expect_numbers(0, 1, 41);
 }
@@ -122,7 +123,7 @@ TEST_F(StrictRequests, MoveWithTheirPartition) {
   commit.kind = ClientChange::Kind::kCommit;
   commit.version = cluster_->ring().version();
   change(commit);
-  ASSERT_FALSE(cluster_->is_member(0));
+  ASSERT_FALSE(cluster_->nodes().is_member(0));
   expect_numbers(1, 1, 41);
 }
 
@@ -130,7 +131,7 @@ TEST_F(StrictRequests, AreNotForgottenBecauseOfOneWrongClock) {
   start();
   expect_numbers(node(0), 1, 40);
   for (const std::int64_t offset_ms : {3'600'000, 7'200'000, 0}) {
-    cluster_->set_wall_offset(node(0), offset_ms);
+    cluster_->clocks().set_wall_offset(node(0), offset_ms);
     cluster_->run_for(2000);
   }
   expect_numbers(node(0), 1, 41);
@@ -139,12 +140,12 @@ TEST_F(StrictRequests, AreNotForgottenBecauseOfOneWrongClock) {
 TEST_F(StrictRequests, AreNotForgottenBeforeOtherClocksAreHeard) {
   start();
   expect_numbers(node(0), 1, 20);
-  cluster_->crash(node(2), Disk::kKept);
-  cluster_->crash(node(0), Disk::kKept);
-  cluster_->set_wall_offset(node(0), 3'600'000);
-  cluster_->start(node(0));
-  ASSERT_TRUE(
-      cluster_->run_until([&] { return cluster_->status(node(0)).peers[node(1)].up; }, 5000));
+  cluster_->processes().crash(node(2), Disk::kKept);
+  cluster_->processes().crash(node(0), Disk::kKept);
+  cluster_->clocks().set_wall_offset(node(0), 3'600'000);
+  cluster_->processes().start(node(0));
+  ASSERT_TRUE(cluster_->run_until(
+      [&] { return cluster_->inspect().status(node(0)).peers[node(1)].up; }, 5000));
   expect_numbers(node(0), 1, 21);
 }
 
@@ -153,7 +154,7 @@ TEST_F(StrictRequests, AtTheLimitNewOnesAreRejectedAndNoneIsForgotten) {
   start();
   const auto most = static_cast<int>(options_.core.requests.most + kMaxLineageRequests);
   expect_numbers(node(0), 1, most);
-  const WriteResult rejected = cluster_->write_now(node(0), kKey, "1", request(most + 1));
+  const WriteResult rejected = cluster_->clients().write_now(node(0), kKey, "1", request(most + 1));
   EXPECT_EQ(rejected.outcome, Outcome::kNotApplied);
   EXPECT_EQ(rejected.code, absl::StatusCode::kResourceExhausted);
   expect_numbers(node(0), 1, 20);
@@ -172,7 +173,7 @@ TEST_F(StrictRequests, ThoseForgottenBeforeTheUpgradeAreNeverExecuted) {
   change(upgrade);
   expect_numbers(0, 21, 60, /*is_first=*/true);
   expect_numbers(1, 5, 60);
-  const WriteResult forgotten = cluster_->write_now(2, kKey, "1", request(4));
+  const WriteResult forgotten = cluster_->clients().write_now(2, kKey, "1", request(4));
   EXPECT_EQ(forgotten.outcome, Outcome::kUnknown);
   EXPECT_EQ(forgotten.code, absl::StatusCode::kFailedPrecondition);
   cluster_->run_for(2 * kWindowMs);

@@ -30,24 +30,24 @@ class StrictTest : public ::testing::Test {
 
   WriteResult add(std::size_t node, const std::string& amount, const std::string& id = "",
                   bool is_first = true) {
-    return cluster_.write_now(
+    return cluster_.clients().write_now(
         node, kLock, amount,
         {.token = {}, .request_id = id, .is_first_attempt = is_first, .adds = true});
   }
   WriteResult replace(Hlc fence, const std::string& value, const std::string& id = "") {
     WriteOptions if_current{.token = {}, .condition = Condition::kCurrent, .request_id = id};
     if_current.token.emplace().hlc = fence;  // g++ 12 takes a moved empty token for uninitialised
-    return cluster_.write_now(1, kLock, value, if_current);
+    return cluster_.clients().write_now(1, kLock, value, if_current);
   }
   std::string ask(std::vector<std::string> args) {
-    return redis::say(cluster_.strict_command_now(2, std::move(args)));
+    return redis::say(cluster_.clients().strict_command_now(2, std::move(args)));
   }
   std::uint64_t commits() {
-    return cluster_.engine(0).position() + cluster_.engine(1).position() +
-           cluster_.engine(2).position();
+    return cluster_.disks().engine(0).position() + cluster_.disks().engine(1).position() +
+           cluster_.disks().engine(2).position();
   }
   bool rests() {
-    return cluster_.run_until([&] { return cluster_.is_quiet(); }, 30'000);
+    return cluster_.run_until([&] { return cluster_.inspect().is_quiet(); }, 30'000);
   }
 
   Cluster cluster_{options()};
@@ -55,15 +55,15 @@ class StrictTest : public ::testing::Test {
 
 TEST_F(StrictTest, AHundredWhoWaitForALockMakeNoReplicaWrite) {
   const WriteOptions if_absent{.token = {}, .condition = Condition::kAbsent};
-  ASSERT_EQ(cluster_.write_now(0, kLock, "me", if_absent).outcome, Outcome::kApplied);
+  ASSERT_EQ(cluster_.clients().write_now(0, kLock, "me", if_absent).outcome, Outcome::kApplied);
   ASSERT_TRUE(rests());
   const std::uint64_t before = commits();
   std::vector<std::uint64_t> ids(100);
   for (std::size_t i = 0; i < ids.size(); ++i)
-    ids[i] = cluster_.write(i % 3, kLock, "other", if_absent);
+    ids[i] = cluster_.clients().write(i % 3, kLock, "other", if_absent);
   cluster_.run_for(1100);
   for (const std::uint64_t id : ids)
-    EXPECT_EQ(cluster_.write_result(id)->code, absl::StatusCode::kAlreadyExists);
+    EXPECT_EQ(cluster_.clients().write_result(id)->code, absl::StatusCode::kAlreadyExists);
   EXPECT_EQ(commits(), before);
 }
 
@@ -71,16 +71,17 @@ TEST_F(StrictTest, AdditionsAtOnceShareProposalsAndEachHasItsOwnNumberAndFence) 
   cluster_.run_for(10'000);  // until all have heard who may vote, each coordinates for itself
   std::vector<std::uint64_t> ids(600);
   for (std::size_t i = 0; i < ids.size(); ++i)
-    ids[i] = cluster_.write(i % 3, kLock, "1", {.token = {}, .adds = true});
+    ids[i] = cluster_.clients().write(i % 3, kLock, "1", {.token = {}, .adds = true});
   cluster_.run_for(1100);
   std::map<Hlc, std::int64_t> by_fence;
   for (const std::uint64_t id : ids)
-    by_fence[cluster_.write_result(id)->hlc] = cluster_.write_result(id)->sum.value_or(0);
+    by_fence[cluster_.clients().write_result(id)->hlc] =
+        cluster_.clients().write_result(id)->sum.value_or(0);
   std::int64_t expected = 0;
   for (const auto& [fence, sum] : by_fence) ASSERT_EQ(sum, ++expected);
   EXPECT_EQ(expected, 600);
   const auto coordinator = cluster_.ring().replicas(Partition{0}).front().value;
-  EXPECT_THAT(cluster_.status(coordinator).strict.proposals,
+  EXPECT_THAT(cluster_.inspect().status(coordinator).strict.proposals,
               ::testing::AllOf(::testing::Ge(5U), ::testing::Le(8U)));
 }
 
@@ -88,9 +89,9 @@ TEST_F(StrictTest, AnAdditionThatCannotBeMadeChangesNothing) {
   EXPECT_EQ(add(0, "9223372036854775807").sum, INT64_MAX);
   EXPECT_EQ(add(1, "1").code, absl::StatusCode::kOutOfRange);
   EXPECT_EQ(add(1, "-7").sum, INT64_MAX - 7);
-  cluster_.write_now(0, kLock, "text");
+  cluster_.clients().write_now(0, kLock, "text");
   EXPECT_EQ(add(2, "1").code, absl::StatusCode::kFailedPrecondition);
-  EXPECT_EQ(cluster_.value(0, kLock), "text");
+  EXPECT_EQ(cluster_.inspect().value(0, kLock), "text");
 }
 
 TEST_F(StrictTest, ARequestIsAnsweredAlikeOrNotAtAllButNeverMadeTwice) {
@@ -114,13 +115,13 @@ TEST_F(StrictTest, ARequestIsAnsweredAlikeOrNotAtAllButNeverMadeTwice) {
 }
 
 TEST_F(StrictTest, ATokenOutlivesAReadThatProposesTheValueAgainAndNoWrite) {
-  cluster_.isolate(2);
+  cluster_.network().isolate(2);
   cluster_.run_for(100);
-  const WriteResult written = cluster_.write_now(0, kLock, "a");
-  cluster_.heal_all();
-  cluster_.isolate(0);
+  const WriteResult written = cluster_.clients().write_now(0, kLock, "a");
+  cluster_.network().heal_all();
+  cluster_.network().isolate(0);
   cluster_.run_for(100);
-  const ReadItem read = cluster_.read_now(2, kLock).items.at(0);
+  const ReadItem read = cluster_.clients().read_now(2, kLock).items.at(0);
   EXPECT_NE(read.versions.at(0).dot, written.dot);
   EXPECT_EQ(read.token.hlc, written.hlc);
   EXPECT_EQ(replace(written.hlc, "a").outcome, Outcome::kApplied);
@@ -128,17 +129,18 @@ TEST_F(StrictTest, ATokenOutlivesAReadThatProposesTheValueAgainAndNoWrite) {
 }
 
 TEST_F(StrictTest, WhatExpiresUnreadLeavesTheDisksAndTheFenceStillGrows) {
-  const WriteResult first = cluster_.write_now(0, kLock, "me", {.token = {}, .ttl_ms = 100});
+  const WriteResult first =
+      cluster_.clients().write_now(0, kLock, "me", {.token = {}, .ttl_ms = 100});
   cluster_.run_for(200);
   ASSERT_TRUE(rests());
   for (std::size_t node = 0; node < 3; ++node) {
-    EXPECT_TRUE(cluster_.objects(node, Partition{0}).empty());
-    cluster_.crash(node, Disk::kKept);
-    cluster_.set_wall_offset(node, -3'600'000);
+    EXPECT_TRUE(cluster_.inspect().objects(node, Partition{0}).empty());
+    cluster_.processes().crash(node, Disk::kKept);
+    cluster_.clocks().set_wall_offset(node, -3'600'000);
   }
-  for (std::size_t node = 0; node < 3; ++node) cluster_.start(node);
+  for (std::size_t node = 0; node < 3; ++node) cluster_.processes().start(node);
   cluster_.run_for(1000);
-  EXPECT_GT(cluster_.write_now(1, kLock, "next").hlc, first.hlc);
+  EXPECT_GT(cluster_.clients().write_now(1, kLock, "next").hlc, first.hlc);
 }
 
 // Counts the messages about strict keys that arrive.
@@ -165,7 +167,7 @@ class StrictFollowUps : public ::testing::Test, private Observer {
   }
   WriteResult write(std::optional<std::string> value, const WriteOptions& how) {
     prepares_ = messages_ = 0;
-    WriteResult result = cluster_.write_now(node(0), kKey, std::move(value), how);
+    WriteResult result = cluster_.clients().write_now(node(0), kKey, std::move(value), how);
     EXPECT_EQ(result.outcome, Outcome::kApplied) << result.message;
     cluster_.run_for(20);
     return result;
@@ -206,7 +208,7 @@ TEST_F(StrictFollowUps, AWriteOfAKeyThatWasJustWrittenTakesOneRound) {
   if_current.token.emplace().hlc = added.hlc;
   write("7", if_current);
   EXPECT_EQ(messages_, 4);
-  EXPECT_EQ(cluster_.strict_command_now(node(1), {"INCR", kKey}).number, 8);
+  EXPECT_EQ(cluster_.clients().strict_command_now(node(1), {"INCR", kKey}).number, 8);
   write(std::nullopt, {});
   EXPECT_EQ(prepares_, 0);
   EXPECT_EQ(add().sum, 1);
@@ -228,19 +230,19 @@ TEST_F(StrictFollowUps, FencesGrowWhenABallotIsUsedUp) {
 TEST_F(StrictFollowUps, EndWithTimeAndWhenAReplicaGoesOrComes) {
   cluster_.run_for(kLagMs);
   expect_a_new_ballot();
-  cluster_.crash(node(2), Disk::kKept);
+  cluster_.processes().crash(node(2), Disk::kKept);
   cluster_.run_for(500);
   expect_a_new_ballot();
-  cluster_.start(node(2));
+  cluster_.processes().start(node(2));
   cluster_.run_for(500);
   expect_a_new_ballot();
 }
 
 TEST_F(StrictFollowUps, EndWhenTheFloorOfFencesIsRaised) {
   WriteOptions raising;
-  raising.after = hlc_from_wall(WallMs{cluster_.wall(0).ms + 3'600'000});
+  raising.after = hlc_from_wall(WallMs{cluster_.clocks().wall(0).ms + 3'600'000});
   const std::string key = storage::storage_key({PolicyKind::kStrict, strict::kFloorBucket}, "0");
-  cluster_.write(node(0), Place{key, Partition{0}}, std::nullopt, raising);
+  cluster_.clients().write(node(0), Place{key, Partition{0}}, std::nullopt, raising);
   cluster_.run_for(100);
   EXPECT_GT(add().hlc, raising.after);
 }
@@ -255,9 +257,9 @@ TEST_F(StrictFollowUps, TheirRequestIdsAreKnownForTheWholeWindow) {
 }
 
 TEST_F(StrictFollowUps, TakeNoRequestIdWhileAReplicaMayBeOfAnEarlierRelease) {
-  cluster_.crash(node(2), Disk::kKept);
-  cluster_.crash(node(0), Disk::kKept);
-  cluster_.start(node(0));
+  cluster_.processes().crash(node(2), Disk::kKept);
+  cluster_.processes().crash(node(0), Disk::kKept);
+  cluster_.processes().start(node(0));
   cluster_.run_for(1000);
   expect_a_new_ballot();
   add("id");
@@ -268,24 +270,26 @@ TEST_F(StrictFollowUps, TakeNoRequestIdWhileAReplicaMayBeOfAnEarlierRelease) {
 class OneWrongClock : public StrictTest, public ::testing::WithParamInterface<std::int64_t> {
  protected:
   OneWrongClock() {
-    cluster_.crash(node(2), Disk::kKept);
+    cluster_.processes().crash(node(2), Disk::kKept);
     cluster_.run_for(1000);
   }
   std::size_t node(std::size_t place) {
     return cluster_.ring().replicas(Partition{0})[place].value;
   }
   void set_clock(std::int64_t ahead_ms) {
-    cluster_.set_wall_offset(node(0), ahead_ms);
+    cluster_.clocks().set_wall_offset(node(0), ahead_ms);
     cluster_.run_for(1000);
   }
   std::string tell(std::vector<std::string> args) {
-    return redis::say(cluster_.strict_command_now(node(0), std::move(args)));
+    return redis::say(cluster_.clients().strict_command_now(node(0), std::move(args)));
   }
   WriteResult take(const std::string& key) {
-    return cluster_.write_now(node(0), key, "me",
-                              {.token = {}, .condition = Condition::kAbsent, .ttl_ms = 10'000});
+    return cluster_.clients().write_now(
+        node(0), key, "me", {.token = {}, .condition = Condition::kAbsent, .ttl_ms = 10'000});
   }
-  std::string in_ten_seconds() { return std::to_string(cluster_.wall(node(1)).ms + 10'000); }
+  std::string in_ten_seconds() {
+    return std::to_string(cluster_.clocks().wall(node(1)).ms + 10'000);
+  }
 
   void take_all() {
     EXPECT_EQ(take("strict:a").outcome, Outcome::kApplied);
@@ -298,7 +302,7 @@ class OneWrongClock : public StrictTest, public ::testing::WithParamInterface<st
     for (const char* key : {"strict:a", "strict:b", "strict:c", "strict:d"}) {
       EXPECT_EQ(take(key).code, absl::StatusCode::kAlreadyExists) << key;
       EXPECT_EQ(tell({"SETNX", key, "other"}), "0") << key;
-      EXPECT_GE(cluster_.strict_command_now(node(0), {"PTTL", key}).number, 0) << key;
+      EXPECT_GE(cluster_.clients().strict_command_now(node(0), {"PTTL", key}).number, 0) << key;
     }
   }
 };
@@ -312,16 +316,17 @@ TEST_P(OneWrongClock, EndsNoLock) {
   expect_all_held();
   set_clock(0);
   cluster_.run_for(5000);
-  EXPECT_EQ(cluster_.expired(node(1)), 0U);
+  EXPECT_EQ(cluster_.inspect().expired(node(1)), 0U);
   EXPECT_EQ(tell({"EXISTS", "strict:b"}), "0");
 }
 
 TEST_P(OneWrongClock, EndsNoLockBeforeOtherClocksAreHeard) {
   take_all();
-  cluster_.crash(node(0), Disk::kKept);
-  cluster_.set_wall_offset(node(0), GetParam());
-  cluster_.start(node(0));
-  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.status(node(0)).peers[node(1)].up; }, 5000));
+  cluster_.processes().crash(node(0), Disk::kKept);
+  cluster_.clocks().set_wall_offset(node(0), GetParam());
+  cluster_.processes().start(node(0));
+  ASSERT_TRUE(cluster_.run_until(
+      [&] { return cluster_.inspect().status(node(0)).peers[node(1)].up; }, 5000));
   expect_all_held();
 }
 
@@ -336,27 +341,28 @@ TEST_P(OneWrongClock, ShortensNoLockThatItGivesOut) {
 TEST_F(StrictTest, WhatExpiresIsDeletedWhileAReplicaIsDown) {
   const auto replicas = cluster_.ring().replicas(Partition{0});
   for (const NodeIndex down : replicas) {
-    cluster_.crash(down.value, Disk::kKept);
+    cluster_.processes().crash(down.value, Disk::kKept);
     const std::size_t up = (down.value + 1U) % 3;
-    cluster_.set_wall_offset(up, 300);  // it finds the value expired before a majority does
+    cluster_.clocks().set_wall_offset(up,
+                                      300);  // it finds the value expired before a majority does
     cluster_.run_for(1000);
-    ASSERT_EQ(cluster_.write_now(up, kLock, "me", {.token = {}, .ttl_ms = 1000}).outcome,
+    ASSERT_EQ(cluster_.clients().write_now(up, kLock, "me", {.token = {}, .ttl_ms = 1000}).outcome,
               Outcome::kApplied);
     cluster_.run_for(2500);
-    EXPECT_EQ(cluster_.expired(up), 0U);
-    cluster_.set_wall_offset(up, 0);
-    cluster_.start(down.value);
+    EXPECT_EQ(cluster_.inspect().expired(up), 0U);
+    cluster_.clocks().set_wall_offset(up, 0);
+    cluster_.processes().start(down.value);
     ASSERT_TRUE(rests());
   }
 }
 
 TEST_F(StrictTest, ClientsAreServedWhileManyKeysExpire) {
   for (int i = 0; i < 200; ++i)
-    cluster_.write(0, "strict:" + std::to_string(i), "v", {.token = {}, .ttl_ms = 3000});
+    cluster_.clients().write(0, "strict:" + std::to_string(i), "v", {.token = {}, .ttl_ms = 3000});
   cluster_.run_for(3000);
   for (const Instant until = after_ms(cluster_.now(), 300); cluster_.now() < until;)
-    ASSERT_EQ(cluster_.read_now(0, kLock).message, "");
-  EXPECT_EQ(cluster_.expired(0), 0U);
+    ASSERT_EQ(cluster_.clients().read_now(0, kLock).message, "");
+  EXPECT_EQ(cluster_.inspect().expired(0), 0U);
 }
 
 class LargeValuesThatExpire : public StrictTest {
@@ -369,8 +375,9 @@ class LargeValuesThatExpire : public StrictTest {
     const auto left_ms = [&] { return elapsed_us(cluster_.now(), end) / 1000; };
     for (int i = 0; i < 40; ++i) {
       const WriteOptions until_then{.token = {}, .ttl_ms = left_ms()};
-      ASSERT_EQ(cluster_.write_now(0, "strict:" + std::to_string(i), large, until_then).outcome,
-                Outcome::kApplied);
+      ASSERT_EQ(
+          cluster_.clients().write_now(0, "strict:" + std::to_string(i), large, until_then).outcome,
+          Outcome::kApplied);
     }
     cluster_.run_for(left_ms() - 100);
   }
@@ -379,10 +386,10 @@ class LargeValuesThatExpire : public StrictTest {
     for (int ms = 0; ms < 5000; ++ms) {
       cluster_.run_for(1);
       for (std::size_t node = 0; node < 3; ++node)
-        most = std::max(most, cluster_.status(node).pending_requests);
+        most = std::max(most, cluster_.inspect().status(node).pending_requests);
     }
     EXPECT_THAT(most, ::testing::AllOf(::testing::Gt(0U), ::testing::Le(limit)));
-    EXPECT_EQ(cluster_.expired(0), 0U);
+    EXPECT_EQ(cluster_.inspect().expired(0), 0U);
   }
 };
 
@@ -392,12 +399,12 @@ TEST_F(LargeValuesThatExpire, TakeTurns) {
 }
 
 TEST_F(LargeValuesThatExpire, TakeTurnsWhenAMajorityReturns) {
-  cluster_.isolate(2);
+  cluster_.network().isolate(2);
   cluster_.run_for(100);
   write_and_wait_until_just_before_their_end();
-  cluster_.isolate(1);
+  cluster_.network().isolate(1);
   cluster_.run_for(3000);
-  cluster_.heal_all();
+  cluster_.network().heal_all();
   expect_at_a_time_at_most(36);  // they are overdue, so all three replicas ask the coordinator
 }
 
@@ -408,32 +415,33 @@ TEST_F(StrictTest, ALargeValueOnASlowLineIsProposedOnce) {
     return std::holds_alternative<StrictAccept>(message.body);
   };
   const std::size_t others[] = {(coordinator + 1U) % 3, (coordinator + 2U) % 3};
-  for (const std::size_t other : others) cluster_.hold(coordinator, other, is_proposal);
-  const std::uint64_t id = cluster_.write(coordinator, kLock, std::string(2 << 20, 'v'),
-                                          {.timeout_ms = 2000, .token = {}});
+  for (const std::size_t other : others) cluster_.network().hold(coordinator, other, is_proposal);
+  const std::uint64_t id = cluster_.clients().write(coordinator, kLock, std::string(2 << 20, 'v'),
+                                                    {.timeout_ms = 2000, .token = {}});
   cluster_.run_for(800);
-  for (const std::size_t other : others) cluster_.unclog(coordinator, other);
-  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.write_result(id) != nullptr; }, 2000));
-  EXPECT_EQ(cluster_.write_result(id)->outcome, Outcome::kApplied);
-  EXPECT_EQ(cluster_.status(coordinator).strict.proposals, 1U);
+  for (const std::size_t other : others) cluster_.network().unclog(coordinator, other);
+  ASSERT_TRUE(
+      cluster_.run_until([&] { return cluster_.clients().write_result(id) != nullptr; }, 2000));
+  EXPECT_EQ(cluster_.clients().write_result(id)->outcome, Outcome::kApplied);
+  EXPECT_EQ(cluster_.inspect().status(coordinator).strict.proposals, 1U);
 }
 
 TEST_F(StrictTest, WithoutAMajorityTheRefusalWaitsForNothing) {
-  cluster_.isolate(1);
+  cluster_.network().isolate(1);
   cluster_.run_for(100);
-  const std::uint64_t id = cluster_.write(1, kLock, "me");
+  const std::uint64_t id = cluster_.clients().write(1, kLock, "me");
   cluster_.run_for(1);
-  ASSERT_NE(cluster_.write_result(id), nullptr);
-  EXPECT_EQ(cluster_.write_result(id)->outcome, Outcome::kNotApplied);
-  EXPECT_THAT(cluster_.write_result(id)->message, HasSubstr("needs a majority"));
-  EXPECT_EQ(cluster_.status(1).strict.refused, 1U);
+  ASSERT_NE(cluster_.clients().write_result(id), nullptr);
+  EXPECT_EQ(cluster_.clients().write_result(id)->outcome, Outcome::kNotApplied);
+  EXPECT_THAT(cluster_.clients().write_result(id)->message, HasSubstr("needs a majority"));
+  EXPECT_EQ(cluster_.inspect().status(1).strict.refused, 1U);
 }
 
 TEST_F(StrictTest, FullDisksRefuseValuesAndTakeDeletes) {
-  cluster_.set_low_disk(cluster_.ring().replicas(Partition{0}).front().value, "full");
-  EXPECT_EQ(cluster_.write_now(0, kLock, "a").outcome, Outcome::kApplied);
-  for (std::size_t node = 0; node < 3; ++node) cluster_.set_low_disk(node, "full");
-  EXPECT_EQ(cluster_.write_now(0, kLock, "b").outcome, Outcome::kNotApplied);
+  cluster_.nodes().set_low_disk(cluster_.ring().replicas(Partition{0}).front().value, "full");
+  EXPECT_EQ(cluster_.clients().write_now(0, kLock, "a").outcome, Outcome::kApplied);
+  for (std::size_t node = 0; node < 3; ++node) cluster_.nodes().set_low_disk(node, "full");
+  EXPECT_EQ(cluster_.clients().write_now(0, kLock, "b").outcome, Outcome::kNotApplied);
   EXPECT_EQ(ask({"GET", kLock}), "\"a\"");
   EXPECT_EQ(ask({"DEL", kLock}), "1");
 }
@@ -441,28 +449,30 @@ TEST_F(StrictTest, FullDisksRefuseValuesAndTakeDeletes) {
 TEST_F(StrictTest, AReadAtAFullDiskWritesNothingThere) {
   const auto replicas = cluster_.ring().replicas(Partition{0});
   const std::size_t full = replicas[0].value;
-  cluster_.isolate(full);
+  cluster_.network().isolate(full);
   cluster_.run_for(5000);
-  ASSERT_EQ(cluster_.write_now(replicas[1].value, kLock, "a").outcome, Outcome::kApplied);
-  cluster_.set_low_disk(full, "full", 60'000);
-  cluster_.heal_all();
+  ASSERT_EQ(cluster_.clients().write_now(replicas[1].value, kLock, "a").outcome, Outcome::kApplied);
+  cluster_.nodes().set_low_disk(full, "full", 60'000);
+  cluster_.network().heal_all();
   cluster_.run_for(5000);
-  const std::uint64_t position = cluster_.engine(full).position();
-  EXPECT_EQ(cluster_.read_now(full, kLock).items.at(0).versions.at(0).value, "a");
-  cluster_.crash(replicas[2].value, Disk::kKept);
+  const std::uint64_t position = cluster_.disks().engine(full).position();
+  EXPECT_EQ(cluster_.clients().read_now(full, kLock).items.at(0).versions.at(0).value, "a");
+  cluster_.processes().crash(replicas[2].value, Disk::kKept);
   cluster_.run_for(5000);
-  EXPECT_NE(cluster_.read_now(full, kLock).code, absl::StatusCode::kOk) << "one vote is too few";
-  EXPECT_EQ(cluster_.engine(full).position(), position);
+  EXPECT_NE(cluster_.clients().read_now(full, kLock).code, absl::StatusCode::kOk)
+      << "one vote is too few";
+  EXPECT_EQ(cluster_.disks().engine(full).position(), position);
 }
 
 TEST_F(StrictTest, ANewDiskThatIsFullRecallsItsVotesLater) {
-  cluster_.crash(0, Disk::kWiped);
-  cluster_.restart(0, false);
-  cluster_.set_low_disk(0, "full", 5000);
+  cluster_.processes().crash(0, Disk::kWiped);
+  cluster_.processes().restart(0, false);
+  cluster_.nodes().set_low_disk(0, "full", 5000);
   cluster_.run_for(4000);
-  EXPECT_EQ(cluster_.status(0).strict_waiting, 1U) << "each answer would make a commit fail";
+  EXPECT_EQ(cluster_.inspect().status(0).strict_waiting, 1U)
+      << "each answer would make a commit fail";
   cluster_.run_for(4000);
-  EXPECT_EQ(cluster_.status(0).strict_waiting, 0U);
+  EXPECT_EQ(cluster_.inspect().status(0).strict_waiting, 0U);
 }
 
 TEST_F(StrictTest, RedisCommandsWorkOnTheSameKey) {
@@ -491,13 +501,13 @@ TEST_F(StrictTest, OnlyTheHolderRenewsAndReleasesALock) {
 }
 
 TEST_F(StrictTest, ATransactionWatchesItsKeyAndMayUseNoOther) {
-  const std::string absent = cluster_.strict_command_now(2, {redis::kDigest, kLock}).text;
+  const std::string absent = cluster_.clients().strict_command_now(2, {redis::kDigest, kLock}).text;
   EXPECT_THAT(ask(redis::encode({{}, {{"SET", kLock, "a"}, {"GET", "strict:other"}}})),
               HasSubstr("CROSSSLOT"));
   const auto count = redis::encode({{{kLock, absent}}, {{"INCR", kLock}, {"INCR", kLock}}});
-  EXPECT_EQ(cluster_.strict_command_now(0, count).items.at(1).number, 2);
+  EXPECT_EQ(cluster_.clients().strict_command_now(0, count).items.at(1).number, 2);
   ask({"DEL", kLock});
-  EXPECT_TRUE(cluster_.strict_command_now(1, count).is_null());
+  EXPECT_TRUE(cluster_.clients().strict_command_now(1, count).is_null());
 }
 
 }  // namespace

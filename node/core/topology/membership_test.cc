@@ -40,13 +40,13 @@ TEST(Membership, WhatTheConfigurationHasLearntIsOnePlan) {
       Ring::make({{"n1", ""}, {"n2", ""}, {"n3", ""}, {"n4", ""}}, options.partitions, options.n)
           ->topology());
   Cluster cluster(options, &plans);
-  cluster.crash(3, Disk::kKept);
+  cluster.processes().crash(3, Disk::kKept);
   cluster.run_for(20'000);
   EXPECT_EQ(plans.states, std::vector{Plan::State::kRunning}) << "nobody replaces it by another";
 
-  ASSERT_TRUE(cluster.start(3));
-  EXPECT_TRUE(
-      cluster.run_until([&] { return cluster.is_member(3) && cluster.is_settled(); }, 20'000));
+  ASSERT_TRUE(cluster.processes().start(3));
+  EXPECT_TRUE(cluster.run_until(
+      [&] { return cluster.nodes().is_member(3) && cluster.inspect().is_settled(); }, 20'000));
 }
 
 // Those who serve clients have heard of the new key space, and this shard has not yet.
@@ -56,27 +56,28 @@ TEST(Membership, ARequestForAPartitionThatIsYetToComeWaits) {
   const Place place{stored("k"),
                     Partition{static_cast<std::uint16_t>(cluster.ring().all_partitions())}};
   const std::uint64_t written =
-      cluster.write(0, place, "v", {Level::kQuorum, Durability::kOs, 10'000, {}});
-  const std::uint64_t read = cluster.read(1, place, Level::kOne, 10'000);
+      cluster.clients().write(0, place, "v", {Level::kQuorum, Durability::kOs, 10'000, {}});
+  const std::uint64_t read = cluster.clients().read(1, place, Level::kOne, 10'000);
   cluster.run_for(100);
-  EXPECT_EQ(cluster.write_result(written), nullptr);
+  EXPECT_EQ(cluster.clients().write_result(written), nullptr);
 
   ClientChange plan;
   plan.deadline = after_ms(cluster.now(), 2000);
   plan.change.bucket_n = {1, 2};
-  cluster.change(0, plan);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.version(0) == 2; }, 3000));
+  cluster.clients().change(0, plan);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.nodes().version(0) == 2; }, 3000));
   ClientChange commit;
   commit.kind = ClientChange::Kind::kCommit;
   commit.version = 2;
   commit.deadline = after_ms(cluster.now(), 2000);
-  cluster.change(0, commit);
+  cluster.clients().change(0, commit);
   ASSERT_TRUE(cluster.run_until(
       [&] {
-        return cluster.write_result(written) != nullptr && cluster.read_reply(read) != nullptr;
+        return cluster.clients().write_result(written) != nullptr &&
+               cluster.clients().read_reply(read) != nullptr;
       },
       3000));
-  EXPECT_EQ(cluster.write_result(written)->outcome, Outcome::kApplied);
+  EXPECT_EQ(cluster.clients().write_result(written)->outcome, Outcome::kApplied);
 }
 
 // The disk of n3 is slow, so it shows each version later than the others.
@@ -86,42 +87,44 @@ TEST(Membership, AReadDoesNotWaitUntilAVersionIsOnEveryDisk) {
   ClientChange plan;
   plan.deadline = after_ms(cluster.now(), 60'000);
   plan.change.adds = {{"n4", ""}};
-  cluster.change(0, plan);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.version(2) == 2; }, 3000));
-  cluster.set_sync_time(2, 60'000'000);
+  cluster.clients().change(0, plan);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.nodes().version(2) == 2; }, 3000));
+  cluster.disks().set_sync_time(2, 60'000'000);
   ClientChange commit;
   commit.kind = ClientChange::Kind::kCommit;
   commit.version = 2;
   commit.deadline = after_ms(cluster.now(), 60'000);
-  cluster.change(0, commit);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.version(0) == 3; }, 3000));
+  cluster.clients().change(0, commit);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.nodes().version(0) == 3; }, 3000));
   for (const std::size_t at : {0U, 2U}) {
-    const std::uint64_t read = cluster.read(at, "k", Level::kAll, 10'000);
-    EXPECT_TRUE(cluster.run_until([&] { return cluster.read_reply(read) != nullptr; }, 100)) << at;
+    const std::uint64_t read = cluster.clients().read(at, "k", Level::kAll, 10'000);
+    EXPECT_TRUE(
+        cluster.run_until([&] { return cluster.clients().read_reply(read) != nullptr; }, 100))
+        << at;
   }
-  EXPECT_EQ(cluster.version(2), 2U);
+  EXPECT_EQ(cluster.nodes().version(2), 2U);
 }
 
 // The operator has been told that the change may still be made.
 TEST(Membership, AClusterIsNotQuietWhileAProposalIsUnderWay) {
   Cluster cluster(three_of_four());
-  ASSERT_TRUE(
-      cluster.run_until([&] { return cluster.remembers_votes(0) && cluster.is_quiet(); }, 5000));
+  ASSERT_TRUE(cluster.run_until(
+      [&] { return cluster.inspect().remembers_votes(0) && cluster.inspect().is_quiet(); }, 5000));
   for (const std::size_t to : {1U, 2U})
-    cluster.hold(0, to, [](const Message& message) {
+    cluster.network().hold(0, to, [](const Message& message) {
       return std::holds_alternative<VoteRequest>(message.body);
     });
   ClientChange plan;
   plan.deadline = after_ms(cluster.now(), 500);
   plan.change.adds = {{"n4", ""}};
-  const std::uint64_t asked = cluster.change(0, plan);
+  const std::uint64_t asked = cluster.clients().change(0, plan);
   cluster.run_for(1000);
-  ASSERT_NE(cluster.change_reply(asked), nullptr);
-  EXPECT_EQ(cluster.change_reply(asked)->code, absl::StatusCode::kDeadlineExceeded);
-  EXPECT_FALSE(cluster.run_until([&] { return cluster.is_quiet(); }, 3000));
+  ASSERT_NE(cluster.clients().change_reply(asked), nullptr);
+  EXPECT_EQ(cluster.clients().change_reply(asked)->code, absl::StatusCode::kDeadlineExceeded);
+  EXPECT_FALSE(cluster.run_until([&] { return cluster.inspect().is_quiet(); }, 3000));
 
-  for (const std::size_t to : {1U, 2U}) cluster.unclog(0, to);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.is_quiet(); }, 20'000));
+  for (const std::size_t to : {1U, 2U}) cluster.network().unclog(0, to);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.inspect().is_quiet(); }, 20'000));
   EXPECT_EQ(cluster.ring().version(), 2U);
 }
 
@@ -132,15 +135,16 @@ TEST(Membership, AVoterInRecoveryAsksAPeerAsSoonAsItConnects) {
     options.seed = seed;
     Cluster cluster(options);
     cluster.run_for(3000);
-    cluster.crash(2, Disk::kKept);
-    cluster.crash(1, Disk::kWiped);
-    ASSERT_TRUE(cluster.start(1));
+    cluster.processes().crash(2, Disk::kKept);
+    cluster.processes().crash(1, Disk::kWiped);
+    ASSERT_TRUE(cluster.processes().start(1));
     cluster.run_for(20'000);
-    ASSERT_FALSE(cluster.remembers_votes(1));
-    EXPECT_EQ(cluster.status(1).membership_waiting, 1U);
-    EXPECT_EQ(cluster.status(0).membership_waiting, 0U);
-    ASSERT_TRUE(cluster.start(2));
-    EXPECT_TRUE(cluster.run_until([&] { return cluster.remembers_votes(1); }, 400)) << seed;
+    ASSERT_FALSE(cluster.inspect().remembers_votes(1));
+    EXPECT_EQ(cluster.inspect().status(1).membership_waiting, 1U);
+    EXPECT_EQ(cluster.inspect().status(0).membership_waiting, 0U);
+    ASSERT_TRUE(cluster.processes().start(2));
+    EXPECT_TRUE(cluster.run_until([&] { return cluster.inspect().remembers_votes(1); }, 400))
+        << seed;
   }
 }
 
@@ -152,30 +156,30 @@ TEST(Membership, TheVotersOfANewClusterRecoverSoonAfterTheLastOneHasStarted) {
     options.core.votes = true;
     options.seed = seed;
     Cluster cluster(options);
-    cluster.crash(4, Disk::kWiped);
+    cluster.processes().crash(4, Disk::kWiped);
     cluster.run_for(20'000);
-    ASSERT_TRUE(cluster.start(4));
+    ASSERT_TRUE(cluster.processes().start(4));
     cluster.run_for(1000);
     for (std::size_t node = 0; node < 5; ++node)
-      EXPECT_TRUE(cluster.remembers_votes(node)) << "seed " << seed << ", node " << node;
+      EXPECT_TRUE(cluster.inspect().remembers_votes(node)) << "seed " << seed << ", node " << node;
   }
 }
 
 TEST(Membership, AChangeThatTimesOutNamesTheVotersInRecovery) {
   Cluster cluster(three_of_four());
   cluster.run_for(3000);
-  cluster.crash(2, Disk::kKept);
-  cluster.crash(1, Disk::kWiped);
-  ASSERT_TRUE(cluster.start(1));
+  cluster.processes().crash(2, Disk::kKept);
+  cluster.processes().crash(1, Disk::kWiped);
+  ASSERT_TRUE(cluster.processes().start(1));
   cluster.run_for(1000);
   for (const std::size_t at : {0U, 1U}) {
     ClientChange plan;
     plan.deadline = after_ms(cluster.now(), 500);
     plan.change.adds = {{"n4", ""}};
-    const std::uint64_t asked = cluster.change(at, plan);
+    const std::uint64_t asked = cluster.clients().change(at, plan);
     cluster.run_for(1000);
-    ASSERT_NE(cluster.change_reply(asked), nullptr);
-    const std::string& message = cluster.change_reply(asked)->message;
+    ASSERT_NE(cluster.clients().change_reply(asked), nullptr);
+    const std::string& message = cluster.clients().change_reply(asked)->message;
     EXPECT_NE(message.find("(n2 started empty"), std::string::npos) << message;
   }
 }
@@ -185,9 +189,9 @@ ClientChangeReply upgrade_at_n1(Cluster& cluster, std::map<std::string, std::uin
   upgrade.kind = ClientChange::Kind::kUpgrade;
   upgrade.known_formats = std::move(known);
   upgrade.deadline = after_ms(cluster.now(), 2000);
-  const std::uint64_t asked = cluster.change(0, upgrade);
+  const std::uint64_t asked = cluster.clients().change(0, upgrade);
   cluster.run_for(3000);
-  return *cluster.change_reply(asked);
+  return *cluster.clients().change_reply(asked);
 }
 
 TEST(Membership, TheFormatRisesOnlyWhileEveryMemberIsConnectedAndKnowsIt) {
@@ -199,20 +203,20 @@ TEST(Membership, TheFormatRisesOnlyWhileEveryMemberIsConnectedAndKnowsIt) {
   EXPECT_NE(older.message.find("older release: n2."), std::string::npos) << older.message;
   EXPECT_TRUE(older.message.ends_with("cannot reach: n3")) << older.message;
 
-  cluster.crash(2, Disk::kKept);
+  cluster.processes().crash(2, Disk::kKept);
   cluster.run_for(3000);
   const ClientChangeReply down = upgrade_at_n1(cluster, all);
   EXPECT_EQ(down.code, absl::StatusCode::kUnavailable);
   EXPECT_TRUE(down.message.ends_with("cannot reach: n3")) << down.message;
   EXPECT_EQ(cluster.ring().version(), 1U);
 
-  ASSERT_TRUE(cluster.start(2));
+  ASSERT_TRUE(cluster.processes().start(2));
   cluster.run_for(3000);
   EXPECT_EQ(upgrade_at_n1(cluster, all).code, absl::StatusCode::kOk);
   for (const std::size_t node : {0U, 1U, 2U})
-    EXPECT_EQ(cluster.shown_by(node).format(), kLatestFormat) << node;
+    EXPECT_EQ(cluster.nodes().shown_by(node).format(), kLatestFormat) << node;
 
-  cluster.crash(2, Disk::kUnsyncedLost);
+  cluster.processes().crash(2, Disk::kUnsyncedLost);
   cluster.run_for(3000);
   EXPECT_EQ(upgrade_at_n1(cluster, {}).code, absl::StatusCode::kOk) << "it is done already";
   EXPECT_EQ(cluster.ring().version(), 2U);
@@ -252,10 +256,11 @@ TEST(Membership, ANewClusterVotesOnItsFormatOnceNoVoterRecovers) {
     options.seed = seed;
     Cluster cluster(options);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.ring().version() > 1; }, 2000)) << seed;
-    for (const std::size_t node : {0U, 1U, 2U}) EXPECT_TRUE(cluster.remembers_votes(node)) << seed;
+    for (const std::size_t node : {0U, 1U, 2U})
+      EXPECT_TRUE(cluster.inspect().remembers_votes(node)) << seed;
     cluster.run_for(3000);
     for (const std::size_t node : {0U, 1U, 2U})
-      EXPECT_EQ(cluster.shown_by(node).format(), kLatestFormat) << seed;
+      EXPECT_EQ(cluster.nodes().shown_by(node).format(), kLatestFormat) << seed;
     EXPECT_EQ(cluster.ring().version(), 2U);
   }
 }
@@ -263,17 +268,17 @@ TEST(Membership, ANewClusterVotesOnItsFormatOnceNoVoterRecovers) {
 TEST(Membership, AFieldTtlWaitsForTheVoteOfANewClusterButNotForEver) {
   for (const bool is_voted : {true, false}) {
     Cluster cluster(with_new_directories());
-    cluster.hold(1, 0,
-                 [](const Message& m) { return std::holds_alternative<FormatReport>(m.body); });
+    cluster.network().hold(
+        1, 0, [](const Message& m) { return std::holds_alternative<FormatReport>(m.body); });
     cluster.run_for(3000);
     const std::uint64_t id =
-        cluster.command(2, {"HSETEX", "h", "EX", "99", "FIELDS", "1", "f", "v"}, 10'000);
+        cluster.clients().command(2, {"HSETEX", "h", "EX", "99", "FIELDS", "1", "f", "v"}, 10'000);
     cluster.run_for(200);
-    ASSERT_EQ(cluster.command_reply(id), nullptr);
-    if (is_voted) cluster.unclog(1, 0);
+    ASSERT_EQ(cluster.clients().command_reply(id), nullptr);
+    if (is_voted) cluster.network().unclog(1, 0);
     cluster.run_for(3500);
-    ASSERT_NE(cluster.command_reply(id), nullptr);
-    const RedisReply& reply = cluster.command_reply(id)->reply;
+    ASSERT_NE(cluster.clients().command_reply(id), nullptr);
+    const RedisReply& reply = cluster.clients().command_reply(id)->reply;
     EXPECT_EQ(reply.is_error(), !is_voted) << reply.text;
     EXPECT_EQ(reply.text.find("start them all") == std::string::npos, is_voted) << reply.text;
   }
@@ -282,9 +287,9 @@ TEST(Membership, AFieldTtlWaitsForTheVoteOfANewClusterButNotForEver) {
 TEST(Membership, OneOlderDirectoryLeavesTheFormatToTheOperator) {
   for (const std::size_t older : {0U, 2U}) {
     Cluster cluster(with_new_directories());
-    cluster.crash(older, Disk::kWiped);
-    cluster.set_format(older, 1);
-    ASSERT_TRUE(cluster.start(older));
+    cluster.processes().crash(older, Disk::kWiped);
+    cluster.disks().set_format(older, 1);
+    ASSERT_TRUE(cluster.processes().start(older));
     cluster.run_for(10'000);
     EXPECT_EQ(cluster.ring().version(), 1U) << older;
   }
@@ -293,13 +298,13 @@ TEST(Membership, OneOlderDirectoryLeavesTheFormatToTheOperator) {
 TEST(Membership, ANewClusterVotesOnTheOldestFormatOfItsDirectories) {
   for (const std::size_t older : {0U, 2U}) {
     Cluster cluster(with_new_directories());
-    cluster.crash(older, Disk::kWiped);
-    cluster.set_format(older, 2);
-    ASSERT_TRUE(cluster.start(older));
+    cluster.processes().crash(older, Disk::kWiped);
+    cluster.disks().set_format(older, 2);
+    ASSERT_TRUE(cluster.processes().start(older));
     cluster.run_for(10'000);
     EXPECT_EQ(cluster.ring().format(), 2U) << older;
     EXPECT_EQ(cluster.ring().version(), 2U) << older;
-    EXPECT_EQ(cluster.format(older), 2U) << "this node can still be downgraded";
+    EXPECT_EQ(cluster.disks().format(older), 2U) << "this node can still be downgraded";
   }
 }
 
@@ -313,19 +318,21 @@ TEST(Membership, AClusterOfFormat2WaitsForTheOperatorAndForEveryMember) {
   EXPECT_EQ(cluster.ring().format(), 2U);
   EXPECT_EQ(upgrade_at_n1(cluster, {{"n2", kLatestFormat}, {"n3", kLatestFormat}}).code,
             absl::StatusCode::kOk);
-  for (const std::size_t node : {0U, 1U, 2U}) EXPECT_EQ(cluster.format(node), kLatestFormat);
+  for (const std::size_t node : {0U, 1U, 2U})
+    EXPECT_EQ(cluster.disks().format(node), kLatestFormat);
 }
 
 // n2 is heard last. By then n3 has said that it is ready, and has been replaced.
 TEST(Membership, WhatAMemberSaidOfAnEarlierDirectoryDoesNotCount) {
   Cluster cluster(with_new_directories());
-  cluster.hold(1, 0, [](const Message& m) { return std::holds_alternative<FormatReport>(m.body); });
+  cluster.network().hold(
+      1, 0, [](const Message& m) { return std::holds_alternative<FormatReport>(m.body); });
   cluster.run_for(3000);
-  cluster.crash(2, Disk::kWiped);
-  cluster.set_format(2, 1);
-  ASSERT_TRUE(cluster.start(2));
+  cluster.processes().crash(2, Disk::kWiped);
+  cluster.disks().set_format(2, 1);
+  ASSERT_TRUE(cluster.processes().start(2));
   cluster.run_for(3000);
-  cluster.unclog(1, 0);
+  cluster.network().unclog(1, 0);
   cluster.run_for(3000);
   EXPECT_EQ(cluster.ring().version(), 1U);
 }
@@ -336,9 +343,9 @@ TEST(Membership, TheVoteOnTheFormatNeverComesBetweenAPlanAndItsCommit) {
     Cluster cluster(with_new_directories());
     const auto ask = [&](ClientChange change) {
       change.deadline = after_ms(cluster.now(), 5000);
-      const std::uint64_t id = cluster.change(1, std::move(change));
-      cluster.run_until([&] { return cluster.change_reply(id) != nullptr; }, 6000);
-      return *cluster.change_reply(id);
+      const std::uint64_t id = cluster.clients().change(1, std::move(change));
+      cluster.run_until([&] { return cluster.clients().change_reply(id) != nullptr; }, 6000);
+      return *cluster.clients().change_reply(id);
     };
     cluster.run_for(ms);
     ClientChange plan;
@@ -360,37 +367,37 @@ TEST(Membership, TheVoteOnTheFormatNeverComesBetweenAPlanAndItsCommit) {
 TEST(Membership, ACopiedDirectoryServesAtOnceIfOnlyTheFormatHasChanged) {
   Cluster cluster(with_new_directories());
   cluster.run_for(3000);
-  ASSERT_EQ(cluster.version(0), 2U);
-  cluster.backup(0);
-  for (const std::size_t node : {0U, 1U, 2U}) cluster.stop(node);
-  cluster.restore(0);
-  ASSERT_TRUE(cluster.start(0));
-  EXPECT_TRUE(cluster.is_fit(0, Partition{0}));
+  ASSERT_EQ(cluster.nodes().version(0), 2U);
+  cluster.disks().backup(0);
+  for (const std::size_t node : {0U, 1U, 2U}) cluster.processes().stop(node);
+  cluster.disks().restore(0);
+  ASSERT_TRUE(cluster.processes().start(0));
+  EXPECT_TRUE(cluster.inspect().is_fit(0, Partition{0}));
 }
 
 // Reads are the only messages that do not wait for the next version.
 TEST(Membership, ANodeThatHasNotHeardOfTheFormatStoresNothingThatItReads) {
   Cluster cluster(three_of_four());
-  cluster.crash(3, Disk::kKept);  // or it would tell n3
+  cluster.processes().crash(3, Disk::kKept);  // or it would tell n3
   cluster.run_for(3000);
   const auto is_news = [](const Message& m) {
     return std::holds_alternative<TopologyNews>(m.body);
   };
-  cluster.hold(0, 2, is_news);
-  cluster.hold(1, 2, is_news);
+  cluster.network().hold(0, 2, is_news);
+  cluster.network().hold(1, 2, is_news);
   ASSERT_EQ(upgrade_at_n1(cluster, {{"n2", kLatestFormat}, {"n3", kLatestFormat}}).code,
             absl::StatusCode::kOk);
-  const WriteResult written = cluster.write_now(0, "k", "new");
+  const WriteResult written = cluster.clients().write_now(0, "k", "new");
   ASSERT_EQ(written.outcome, Outcome::kApplied);
-  EXPECT_EQ(cluster.read_now(2, "k").items.at(0).versions.size(), 1U);
+  EXPECT_EQ(cluster.clients().read_now(2, "k").items.at(0).versions.size(), 1U);
   cluster.run_for(1000);
-  EXPECT_EQ(cluster.format(2), 1U);
-  EXPECT_TRUE(cluster.read_now(2, "k", Level::kOne).items.at(0).versions.empty());
+  EXPECT_EQ(cluster.disks().format(2), 1U);
+  EXPECT_TRUE(cluster.clients().read_now(2, "k", Level::kOne).items.at(0).versions.empty());
 
-  cluster.heal_all();
+  cluster.network().heal_all();
   cluster.run_for(3000);
-  EXPECT_EQ(cluster.format(2), kLatestFormat);
-  EXPECT_EQ(cluster.read_now(2, "k", Level::kOne).items.at(0).versions.size(), 1U);
+  EXPECT_EQ(cluster.disks().format(2), kLatestFormat);
+  EXPECT_EQ(cluster.clients().read_now(2, "k", Level::kOne).items.at(0).versions.size(), 1U);
 }
 
 }  // namespace

@@ -18,25 +18,25 @@ class SplitCluster : public sim::Cluster {
   explicit SplitCluster(std::uint64_t seed) : sim::Cluster(options_with(seed)) { settle(); }
 
   void settle() {
-    heal_all();
+    network().heal_all();
     run_for(1000);
-    EXPECT_TRUE(run_until([&] { return clocks_are_equal(); }, 60'000));
+    EXPECT_TRUE(run_until([&] { return inspect().clocks_are_equal(); }, 60'000));
   }
 
   // None: the node cannot know.
   std::optional<Records> records_at(std::size_t node) {
-    const std::uint64_t id = scan(node, ring().catalog(), Level::kOne, 100, 200);
-    EXPECT_TRUE(run_until([&] { return read_reply(id) != nullptr; }, 1000));
-    if (read_reply(id)->code != absl::StatusCode::kOk) return std::nullopt;
-    return Records(read_reply(id)->items);
+    const std::uint64_t id = clients().scan(node, ring().catalog(), Level::kOne, 100, 200);
+    EXPECT_TRUE(run_until([&] { return clients().read_reply(id) != nullptr; }, 1000));
+    if (clients().read_reply(id)->code != absl::StatusCode::kOk) return std::nullopt;
+    return Records(clients().read_reply(id)->items);
   }
 
   Dot store(std::size_t node, const Records::Write& one) {
-    const std::uint64_t id = write(node, sim::Place{one.key, ring().catalog()}, one.value,
-                                   {.level = Level::kOne, .token = one.token});
-    EXPECT_TRUE(run_until([&] { return write_result(id) != nullptr; }, 2000));
-    EXPECT_EQ(write_result(id)->outcome, Outcome::kApplied);
-    return write_result(id)->dot;
+    const std::uint64_t id = clients().write(node, sim::Place{one.key, ring().catalog()}, one.value,
+                                             {.level = Level::kOne, .token = one.token});
+    EXPECT_TRUE(run_until([&] { return clients().write_result(id) != nullptr; }, 2000));
+    EXPECT_EQ(clients().write_result(id)->outcome, Outcome::kApplied);
+    return clients().write_result(id)->dot;
   }
   void make(std::size_t node, const Records::Change& change) {
     for (const Records::Write& one : change.writes) store(node, one);
@@ -59,7 +59,7 @@ TEST(Splits, ARightTakenOnOneSideIsGoneAndSoIsAnOldPassword) {
   SplitCluster cluster(1);
   cluster.set(0, user_with("ada", "w=carts w=orders rate=5"));
   cluster.settle();
-  cluster.isolate(0);
+  cluster.network().isolate(0);
   v1::SetUserRequest less = user_with("ada", "w=carts rate=5");
   less.set_password_hash("new");
   cluster.set(0, less);
@@ -87,7 +87,7 @@ TEST(Splits, AUserKeepsOnlyTheChannelsThatBothSidesGive) {
            {"r=redis0 c=a", "r=redis0", "read redis0, no channels"},
            {"r=redis0 c=a", "admin c=b", "read redis0, channel a"},
            {"r=redis0", "admin c=b", "read redis0"}}) {
-    cluster.isolate(0);
+    cluster.network().isolate(0);
     cluster.set(0, user_with("ada", one));
     cluster.set(1, user_with("ada", other));
     cluster.settle();
@@ -102,14 +102,14 @@ TEST(Splits, AUserKeepsOnlyTheChannelsThatBothSidesGive) {
 
 TEST(Splits, ALoginIsRequiredIfOneSideSaysSoAndAnEmptyNodeDoesNotSayOtherwise) {
   SplitCluster cluster(1);
-  cluster.isolate(0);
+  cluster.network().isolate(0);
   cluster.make(0, cluster.records_at(0)->set_login(true));
   cluster.run_for(1000);
   cluster.make(1, cluster.records_at(1)->set_login(false));
   cluster.settle();
-  cluster.isolate(2);
-  cluster.crash(2, sim::Disk::kWiped);
-  ASSERT_TRUE(cluster.start(2));
+  cluster.network().isolate(2);
+  cluster.processes().crash(2, sim::Disk::kWiped);
+  ASSERT_TRUE(cluster.processes().start(2));
   EXPECT_FALSE(cluster.records_at(2).has_value());
   cluster.settle();
   EXPECT_TRUE(cluster.records_at(2).value().is_login_required());
@@ -119,8 +119,8 @@ TEST(Splits, NodesThatAreShortOfDiskSpaceStillTakeRightsAway) {
   SplitCluster cluster(1);
   cluster.set(0, user_with("ada", "w=carts w=orders"));
   cluster.settle();
-  cluster.isolate(2);  // this one learns of it by anti-entropy
-  for (std::size_t node = 0; node < 3; ++node) cluster.set_low_disk(node, "disk full");
+  cluster.network().isolate(2);  // this one learns of it by anti-entropy
+  for (std::size_t node = 0; node < 3; ++node) cluster.nodes().set_low_disk(node, "disk full");
   cluster.set(0, user_with("ada", "w=carts"));
   cluster.settle();
   for (std::size_t node = 0; node < 3; ++node)
@@ -150,12 +150,12 @@ class RandomChanges {
   void step() {
     const std::size_t node = rng_.below(3);
     const std::uint64_t what = rng_.below(10);
-    if (what < 2) cluster_.isolate(node);
-    if (what == 2) cluster_.cut(node, (node + 1) % 3);
-    if (what == 3) cluster_.heal_all();
+    if (what < 2) cluster_.network().isolate(node);
+    if (what == 2) cluster_.network().cut(node, (node + 1) % 3);
+    if (what == 3) cluster_.network().heal_all();
     if (what == 4) {
-      cluster_.crash(node, sim::Disk::kKept);
-      cluster_.restart(node, true);
+      cluster_.processes().crash(node, sim::Disk::kKept);
+      cluster_.processes().restart(node, true);
     }
     if (what > 4) change_at(node);
     cluster_.run_for(rng_.between(0, 500));
@@ -175,7 +175,9 @@ class RandomChanges {
   };
 
   std::pair<Clock, Records> look_at(std::size_t node) {
-    const auto clock = [&] { return cluster_.replica(node, cluster_.ring().catalog()).clock; };
+    const auto clock = [&] {
+      return cluster_.inspect().replica(node, cluster_.ring().catalog()).clock;
+    };
     for (;;) {
       const Clock before = clock();
       const Records records = cluster_.records_at(node).value();

@@ -1,9 +1,8 @@
-// That no node holds more than its limits allow, looked at before every action and at every page that arrives; and that a replica
-// which is not fit answers nobody.
-#include <algorithm>
+#include "jepsen-style-tests/simulation/judges/bounds_judge.h"
+
+#include <string>
 
 #include "absl/strings/str_cat.h"
-#include "jepsen-style-tests/simulation/run.h"
 #include "node/replication/far_repair.h"
 
 namespace kv::sim {
@@ -14,18 +13,18 @@ constexpr std::int64_t kLogWithinMs = 5'000;
 
 }  // namespace
 
-void Run::check_bound(std::size_t node, std::string_view what, std::uint64_t held,
-                      std::uint64_t limit) {
+void BoundsJudge::check_bound(std::size_t node, std::string_view what, std::uint64_t held,
+                              std::uint64_t limit) {
   if (held > limit)
-    violate(Check::kBounded, absl::StrCat("n", node + 1, ": ", held, " ", std::string(what),
-                                          "; the limit is ", limit));
+    log_.violate(Check::kBounded, absl::StrCat("n", node + 1, ": ", held, " ", std::string(what),
+                                               "; the limit is ", limit));
 }
 
-void Run::check_bounds() {
+void BoundsJudge::check_bounds() {
   const CoreOptions& core = plan_.cluster.core;
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
-    if (!cluster_.is_up(node)) continue;
-    const ResourceUse held = cluster_.resource_use(node);
+    if (!cluster_.nodes().is_up(node)) continue;
+    const ResourceUse held = cluster_.inspect().resource_use(node);
     check_bound(node, "writes under way", held.writes, core.max_pending);
     check_bound(node, "strict operations under way", held.strict, core.max_pending);
     check_bound(node, "reads under way", held.reads, core.max_pending);
@@ -37,7 +36,7 @@ void Run::check_bounds() {
     check_bound(node, "exchanges with a peer", held.exchanges,
                 core.replication.max_sessions_per_peer + 1);  // for the catalog
     const std::uint64_t shards = plan_.cluster.shards[node];
-    const ReadCounters reads = cluster_.reads(node);
+    const ReadCounters reads = cluster_.inspect().reads(node);
     check_bound(node, "hedges, of one read in twenty", reads.hedges, reads.asked / 20 + shards);
     const std::int64_t budget_bytes =
         core.repair_bytes_per_s * (1'000'000 + cluster_.now().us) / 1'000'000;
@@ -47,7 +46,7 @@ void Run::check_bounds() {
 }
 
 // Of its bytes only what a reader can see is counted, and not the last item: one may exceed the limit.
-void Run::check_page(std::size_t node, const SyncPage& page) {
+void BoundsJudge::check_page(std::size_t node, const SyncPage& page) {
   const PageLimits& limits = plan_.cluster.core.replication.page;
   std::uint64_t dots = 0;
   std::uint64_t bytes = 0;
@@ -60,12 +59,13 @@ void Run::check_page(std::size_t node, const SyncPage& page) {
     bytes += last_bytes;
   }
   check_bound(node, "dots in a page", dots, limits.dots);
-  check_bound(node, "bytes in a page", bytes - last_bytes,
-              limits.bytes * (page.full && cluster_.sites().size() > 1 ? kMostPagesInOne : 1));
+  check_bound(
+      node, "bytes in a page", bytes - last_bytes,
+      limits.bytes * (page.full && cluster_.regions().sites().size() > 1 ? kMostPagesInOne : 1));
 }
 
 // Nothing has been written for a while, and the members are up and well. What is silent counts as connected.
-void Run::check_logs(std::uint32_t members) {
+void BoundsJudge::check_logs(std::uint32_t members) {
   const std::uint64_t limit = 2 * plan_.cluster.core.max_log_entries;
   std::string beyond;
   const auto within = [&] {
@@ -73,8 +73,9 @@ void Run::check_logs(std::uint32_t members) {
     for (std::size_t node = 0; node < cluster_.size(); ++node) {
       for (std::uint32_t p = 0; p < cluster_.ring().all_partitions(); ++p) {
         const Partition partition{static_cast<std::uint16_t>(p)};
-        if ((members >> node & 1U) == 0 || !cluster_.is_replica(node, partition)) continue;
-        const storage::ReplicaState state = cluster_.replica(node, partition);
+        if ((members >> node & 1U) == 0 || !cluster_.inspect().is_replica(node, partition))
+          continue;
+        const storage::ReplicaState state = cluster_.inspect().replica(node, partition);
         const std::uint64_t entries = state.clock.minus(state.pruned).count();
         if (entries > limit)
           beyond = absl::StrCat("the log of partition ", p, " of n", node + 1, " has ", entries,
@@ -83,27 +84,7 @@ void Run::check_logs(std::uint32_t members) {
     }
     return beyond.empty();
   };
-  if (!cluster_.run_until(within, kLogWithinMs)) violate(Check::kBounded, beyond);
-}
-
-Run::Unfit Run::unfit(Partition partition) const {
-  Unfit replicas;
-  for (const NodeIndex node : cluster_.ring().replicas(partition)) {
-    if (!cluster_.is_up(node.value) || cluster_.is_fit(node.value, partition)) continue;
-    const storage::ReplicaState state = cluster_.replica(node.value, partition);
-    replicas.insert({node.value, cluster_.incarnation(node.value), state.actor, state.rebuilding});
-  }
-  return replicas;
-}
-
-// Who is damaged or being rebuilt, and has been since the read began, has not answered it.
-void Run::check_silent(const Operation& operation, const ClientReadReply& reply) {
-  for (const UnfitReplica& replica : unfit(operation.partition))
-    if (operation.unfit.contains(replica) &&
-        std::find(reply.replicas.begin(), reply.replicas.end(),
-                  NodeIndex{static_cast<std::uint16_t>(replica.node)}) != reply.replicas.end())
-      violate(Check::kUnfitSilent, absl::StrCat(to_string(operation.action), " was answered by n",
-                                                replica.node + 1, ", whose replica is not fit"));
+  if (!cluster_.run_until(within, kLogWithinMs)) log_.violate(Check::kBounded, beyond);
 }
 
 }  // namespace kv::sim
