@@ -52,6 +52,7 @@ set(KV_FOLDERS
     node/runtime/tls
     node/replica
     node/replication
+    node/primary
     jepsen-style-tests/process
     jepsen-style-tests/process/bad_disk
     jepsen-style-tests/process/tls

@@ -33,11 +33,15 @@ set(KV_OPTIMISED_TESTS "laws_test")
 # Code that takes no noticeable share of a request's time: command lines, start-up, configuration and reports. A release build compiles
 # it with -Og, which is as quick as -O0 and can share the precompiled headers. Widely used libraries do not belong here, because other
 # code could get their copies of templates.
-set(KV_COLD "kv|kvnode|simulate|kv_(cli|cli_commands|cli_kubernetes|config|jepsen|proto_overview|reports|server|unit_(cli|server))")
+set(KV_COLD "kv|kvnode|simulate|kv_(cli|cli_commands|cli_kubernetes|config|core_testing|jepsen|proto_overview|reports|server|unit_(cli|server))")
 set(KV_COLD_OPTIONS $<$<CONFIG:Release>:-Og>)
+# The simulator's own code takes a sixth of its time. -O1 saves more in compiling it than it costs in the seeds of CI.
+set(KV_LUKEWARM "kv_core_testing_sim|kv_unit_simulation")
 function(kv_optimise_less_if_cold name)
   if(name MATCHES "^(${KV_COLD})$")
     target_compile_options(${name} PRIVATE ${KV_COLD_OPTIONS})
+  elseif(name MATCHES "^(${KV_LUKEWARM})$")
+    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
   endif()
 endfunction()
 
@@ -125,12 +129,19 @@ endfunction()
 
 # The core is built a second time for simulation, with its marks and planted bugs (node/base/simulation.h): NAME_sim
 # beside each NAME. Nothing that serves data links it.
-set(KV_SIMULATED "base|causality|resolution|storage|feed|ring|membership|messages|replica|keyspace|redis|coordinator|strict|replication|core")
+set(KV_SIMULATED "base|causality|resolution|storage|feed|ring|membership|messages|replica|keyspace|redis|coordinator|primary|strict|replication|core")
+# These have neither marks nor planted bugs (scripts/check_layers), so both builds share their objects.
+set(KV_UNMARKED "kv_messages|kv_storage")
 function(kv_simulated_twin name)
-  add_library(${name}_sim STATIC EXCLUDE_FROM_ALL ${arg_SRCS})
+  if(name MATCHES "^(${KV_UNMARKED})$")
+    add_library(${name}_sim STATIC EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${name}>)
+    set_target_properties(${name} PROPERTIES OPTIMIZE_DEPENDENCIES ON)
+  else()
+    add_library(${name}_sim STATIC EXCLUDE_FROM_ALL ${arg_SRCS})
+    kv_use_precompiled_of_dependencies(${name}_sim ${arg_DEPS} ${arg_PRIVATE_DEPS})
+  endif()
   kv_target_defaults(${name}_sim)
   target_compile_definitions(${name}_sim PUBLIC KV_SIMULATION)
-  kv_use_precompiled_of_dependencies(${name}_sim ${arg_DEPS} ${arg_PRIVATE_DEPS})
   foreach(scope DEPS PRIVATE_DEPS)
     foreach(dep IN LISTS arg_${scope})
       string(REPLACE "PRIVATE_DEPS" "PRIVATE" visibility ${scope})

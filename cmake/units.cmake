@@ -29,7 +29,7 @@ kv_library_unit(kv_unit_simulation kv_simulation kv_simulation_sequential)
 kv_test_unit(data_tests "node/(base|causality|feed|membership|messages|resolution|ring|storage)")
 kv_test_unit(replica_tests "node/(coordinator|keyspace|replica|replication)")
 kv_test_unit(redis_tests "node/redis")
-kv_test_unit(cluster_tests "node/core")
+kv_test_unit(cluster_tests "node/(core|primary)")
 # Not the tests of RocksDB, which replace write() for their whole program, and would hide it from the sanitizers.
 kv_test_unit(runtime_tests "node/runtime/(config|log|lua51|shard)")
 kv_test_unit(service_tests "node/(api|service)")

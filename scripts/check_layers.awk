@@ -5,7 +5,7 @@ BEGIN {
   # The layer of each folder under node/. What is in no layer is checked by path alone.
   rank["base"] = 1; rank["causality"] = 2; rank["resolution"] = 3; rank["storage"] = 4; rank["ring"] = 5; rank["membership"] = 5
   rank["messages"] = 5; rank["feed"] = 7; rank["replica"] = 6; rank["coordinator"] = 7; rank["replication"] = 7
-  rank["keyspace"] = 6.5; rank["strict"] = 7.3; rank["redis"] = 7.6; rank["core"] = 8
+  rank["keyspace"] = 6.5; rank["primary"] = 7.2; rank["strict"] = 7.3; rank["redis"] = 7.6; rank["core"] = 8
   rank["runtime"] = 9; rank["service"] = 10; rank["api"] = 11; rank["server"] = 12; rank["main"] = 13
   only_base["ring"] = 1; only_base["membership"] = 1
 
@@ -19,7 +19,7 @@ BEGIN {
   sleeps = name_edge "(sleep_for|sleep_until|SleepFor|usleep|nanosleep|sleep)[ ]*\\("
   environment = name_edge "(getenv|secure_getenv|setenv)" name_edge
   hashed = name_edge "(unordered_(multi)?(map|set)|(flat|node)_hash_(map|set))" name_edge
-  simulated = name_edge "(KV_MARK|KV_PLANTED|KV_SIMULATION)" name_edge
+  simulated = name_edge "(KV_ISSUED|KV_MARK|KV_PLANTED|KV_ROLLED_BACK|KV_SIMULATION)" name_edge
   planted = name_edge "KV_PLANTED[ ]*\\("
   planted_statement = "^ *if \\(KV_PLANTED\\("
   # Names of our files in comments, by how they end or by the folder in which they are.
@@ -27,6 +27,9 @@ BEGIN {
   folder_name = "^(bench|client|cluster-configs|cmake|docs|jepsen-style-tests|node|proto|scripts)/"
   # The namespace of the layout of Redis keys, and its constants for the kinds of leaves.
   redis_layout = name_edge "(layout::|namespace +(kv::)?layout" name_edge "|k[A-Z][A-Za-z]*Field" name_edge ")"
+  behind_redis_layer = "^node/(redis|primary|keyspace/layout)/"
+  redis_interface = "^node/redis/(redis_layer|eviction/size_limit)\\.h$"
+  primary_classes = name_edge "(Election|Epochs|Primaries|PrimaryBalancer|Promises|Timelines)" name_edge
   pointer_hash = "std::hash<[^>]*\\*[^>]*>"
   io_headers = "^(fstream|iostream|filesystem|thread|condition_variable|future|sys/.*|unistd\\.h|boost/.*|rocksdb/.*|toml\\+\\+/.*|CLI/.*)$"
 }
@@ -74,6 +77,9 @@ function strip(line,    out, i, two, c) {
   return out
 }
 
+# The primary protocol is tested with whole simulated clusters.
+function is_cluster_test(target) { return FILENAME ~ /^node\/primary\/cluster_tests\// && target ~ /^node\/(core|redis)\// }
+
 function check_include(target,    to) {
   to = layer_of(target)
   if (target ~ /(_test|_fuzz|_bench)\.(h|cc)$/ || (target ~ /^jepsen-style-tests\// && FILENAME !~ /^jepsen-style-tests\//))
@@ -87,8 +93,12 @@ function check_include(target,    to) {
       report("layers", target " is in no known layer: add its folder to scripts/check_layers.awk")
     else if (to != "" && layer in only_base && to != layer && to != "base")
       report("layers", layer " includes base only, not " target)
-    else if (to != "" && layer in rank && to != layer && rank[to] >= rank[layer])
+    else if (layer == "strict" && to == "primary")
+      report("layers", "strict keys have no primary: " target)
+    else if (to != "" && layer in rank && to != layer && rank[to] >= rank[layer] && !is_cluster_test(target))
       report("layers", layer " may not include " to ": " target)
+    else if (layer == "core" && !test && FILENAME !~ /\/testing\// && target ~ behind_redis_layer && target !~ redis_interface)
+      report("redis-layer", "the core reaches Redis through node/redis/redis_layer.h, not " target)
   }
   if ((target ~ /^(grpc|grpcpp|grpc\+\+)\// || target ~ /\.grpc\.pb\.h$/) && FILENAME !~ /^(node\/api\/grpc|client\/src|client\/testing|bench|jepsen-style-tests\/process\/harness)\//)
     report("grpc", target " belongs into node/api/grpc and client/src")
@@ -149,6 +159,10 @@ index($0, TO_DO) || index($0, FIX_ME) { report("unfinished", "do it now, or file
   if (comment != "") check_comment(comment)
   if (core) check_core(code)
   if (layer == "replica" || layer == "storage") check_no_redis(code)
+  if (layer ~ /^(coordinator|replication|core)$/ && !test && code ~ primary_classes)
+    report("primary", layer " does not know the classes of node/primary")
+  if (layer ~ /^(messages|storage)$/ && code ~ simulated)
+    report("twice", layer " is compiled once for both builds of the core: take it out of KV_UNMARKED in cmake/kv.cmake first")
   if (FILENAME ~ /^node\/.*\.h$/ && FILENAME != "node/base/simulation.h" && code ~ simulated)
     report("twice", "marks and planted bugs stand in .cc files: headers are the same in both builds of the core")
   if (FILENAME ~ /^node\/.*\.cc$/ && code ~ planted && code !~ planted_statement)

@@ -4,7 +4,8 @@
 // 2. A random majority is mended, and must serve while the rest stays broken.
 // 3. Everything is mended. The replicas must become equal, and the cluster must come to rest.
 //
-// The classes in drivers/ act on the cluster, and leave every verdict to those in judges/.
+// The classes in drivers/ act on the cluster, and those in judges/ give the verdicts. Only the clients of Redis, strict keys and
+// the bank check their own replies.
 #pragma once
 
 #include <cstddef>

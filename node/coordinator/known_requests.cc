@@ -105,7 +105,7 @@ void KnownRequests::check_order(Step& step, OrderCheckAt it) {
                          OrderQuestion{leading.dot, scope}};
   auto verdict = RetryOrder::Verdict::kUndecided;
   const Quorum quorum = peer_states_.quorum(write.partition, scope.level);
-  if (!here.is_paused(write.key)) {
+  if (!here.transactional().is_paused(write.key)) {
     auto own = answer_query(here, step.tx.view, query);
     if (!own.ok()) return replies_.reject_failed(step, order_checks_.pop(it).write, own.status());
     check.order.on_answer(peer_states_.self, *std::move(own));

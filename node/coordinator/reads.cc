@@ -6,11 +6,11 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/offered_clock.h"
 #include "node/coordinator/scans/scan.h"
 #include "node/coordinator/session.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/keyspace/visible_range.h"
+#include "node/replica/offered_clock.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -30,7 +30,7 @@ bool serves(const Replica& replica) {
 
 // `from` is the key of a get, or the start of a scan.
 bool is_paused_from(const Replica& replica, std::string_view from) {
-  return replica.is_installing() && !from.empty() && layout::is_redis(from);
+  return replica.transactional().is_installing() && !from.empty() && layout::is_redis(from);
 }
 
 Clock clock_for_read_of(const Replica& replica, const std::string& key) {
@@ -117,17 +117,17 @@ void Reads::avoid_partial_state(Pending& pending) const {
   if (pending.key.empty() || !layout::is_redis(pending.key)) return;
   const Replica* const here = replica_here(pending.partition);
   if (here == nullptr || !here->is_in_sync()) return;
-  if (here->is_installing()) {
+  if (here->transactional().is_installing()) {
     std::erase_if(pending.candidates, [&](NodeIndex node) {
       return node == peer_states_.self ||
              (pending.level == Level::kOne && !peer_states_.is_near(node));
     });
-  } else if (here->is_incomplete()) {
-    std::stable_partition(pending.candidates.begin(), pending.candidates.end(),
-                          [&](NodeIndex node) {
-                            return node != peer_states_.self && peer_states_.is_near(node) &&
-                                   here->peers().at(node).applied.covers(here->skipped());
-                          });
+  } else if (here->transactional().is_incomplete()) {
+    std::stable_partition(
+        pending.candidates.begin(), pending.candidates.end(), [&](NodeIndex node) {
+          return node != peer_states_.self && peer_states_.is_near(node) &&
+                 here->peers().at(node).applied.covers(here->transactional().skipped());
+        });
   }
 }
 
@@ -140,7 +140,8 @@ const Replica* Reads::replica_here(Partition partition) const {
 
 bool Reads::may_serve_later(Partition partition) const {
   const Replica* const here = replica_here(partition);
-  return here != nullptr && (!here->is_in_sync() || here->is_installing()) && !here->is_corrupt();
+  return here != nullptr && (!here->is_in_sync() || here->transactional().is_installing()) &&
+         !here->is_corrupt();
 }
 
 void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {

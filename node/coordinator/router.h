@@ -28,7 +28,6 @@
 
 #include "absl/container/inlined_vector.h"
 #include "node/base/deadline_map.h"
-#include "node/coordinator/pubsub/last_published.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 
@@ -92,8 +91,6 @@ class Router {
 
   // For any message that is answered, or must not be handled twice.
   std::uint64_t next_number() { return next_number_++; }
-
-  LastPublished& last_published() { return last_published_; }
 
   // ---- Sending ----
 
@@ -236,7 +233,6 @@ class Router {
 
   std::set<std::pair<NodeIndex, std::uint64_t>> seen_;
   std::deque<std::pair<NodeIndex, std::uint64_t>> seen_order_;  // the oldest first
-  LastPublished last_published_;
   Instant last_turn_{};
   Instant resumed_at_{};
 };

@@ -36,8 +36,8 @@ absl::Status process_if_reflected(Transaction& tx, Replica& replica, const KeyWr
 
 void process_transferred_write(Step& step, Replica& replica, const KeyWrite& write,
                                const Transfers& transfers) {
-  if (!write.request.has_value() || replica.is_installing() || !replica.is_in_sync() ||
-      replica.is_transactional(write.key))
+  if (!write.request.has_value() || replica.transactional().is_installing() ||
+      !replica.is_in_sync() || replica.transactional().contains(write.key))
     return;
   // The retry may be answered for any of the request's attempts.
   const auto attempts = replica.find_attempts(step.tx.view, *write.request);

@@ -181,7 +181,7 @@ bool Writes::reject_if_late(Step& step, const Task& write) {
 // Precondition: this node holds a replica, and may write.
 void Writes::execute(Step& step, Task write) {
   const Replica& here = replicas_.at(write.partition);
-  if (here.is_paused(write.key)) return await_installation(step, std::move(write));
+  if (here.transactional().is_paused(write.key)) return await_installation(step, std::move(write));
   if (step.tx.doubt.is_unchecked && await_clocks(step, write)) return;
   // A sole replica bootstraps only during a move. If it started from a backup, that move may have
   // ended long ago, and no other replica takes part in the write that could tell it so.
@@ -207,7 +207,8 @@ void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
                             const WriteQuery& query) {
   const auto here = replicas_.find(partition);
   if (here == replicas_.end() || here->second.is_corrupt()) return;
-  if (!query.key.empty() && here->second.is_paused(query.key)) return;  // It will be asked again.
+  if (!query.key.empty() && here->second.transactional().is_paused(query.key))
+    return;  // It will be asked again.
   auto reply = answer_query(here->second, step.tx.view, query);
   // No answer after a read error: the coordinator must not take corruption for absence.
   if (reply.ok())
@@ -329,7 +330,8 @@ void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   KV_CHECK(it != replicas_.end(), "only a replica of the partition writes here");
   if (reject_if_late(step, write)) return;
   if (it->second.is_corrupt()) return replies_.reject_corrupt(step, write);
-  if (it->second.is_paused(write.key)) return await_installation(step, std::move(write));
+  if (it->second.transactional().is_paused(write.key))
+    return await_installation(step, std::move(write));
   bool can_decide = write.condition == Condition::kAlways || it->second.is_in_sync();
   if (KV_PLANTED(kUnfitServes)) can_decide = true;
   if (!can_decide)

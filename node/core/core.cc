@@ -1,22 +1,15 @@
 #include "node/core/core.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/failover/timelines.h"
-#include "node/coordinator/pubsub/publish.h"
 #include "node/coordinator/transferred_write.h"
 #include "node/core/maintenance_tasks.h"
 #include "node/core/topology/partition_moves.h"
-#include "node/keyspace/index/stored_indexes.h"
-#include "node/keyspace/keyspace.h"
-#include "node/redis/key/leaves.h"
 #include "node/replication/push_receiver.h"
 #include "node/replication/push_sender.h"
 #include "node/storage/keys.h"
@@ -30,9 +23,6 @@ constexpr std::uint64_t kBusyClientEvents = 50;
 // How soon a topology is tried again after it had to wait for partitions to be erased. The attempts
 // repeat for as long as the disk fails.
 constexpr std::int64_t kErasedUs = 5'000;
-
-// A rollback names its keys if they fit into so many anti-entropy pages, and otherwise fetches all.
-constexpr std::size_t kKeyPagesOfRollback = 4;
 
 bool is_for_clients(const Event& event) {
   if (const auto* of_peer = std::get_if<FromPeer>(&event))
@@ -59,12 +49,7 @@ void prepare_retry(Step& step, Replicas& replicas, const Replication& replicatio
 bool is_atomic_repair(const Message& message, const Replicas& replicas) {
   const auto here = replicas.find(message.partition);
   return std::holds_alternative<SyncPage>(message.body) && here != replicas.end() &&
-         here->second.has_transactional_keys();
-}
-
-void set_clock_uncertainty(Replicas& replicas, TimeDoubt doubt) {
-  for (auto& [partition, replica] : replicas)
-    keyspace_of(replica).set_clock_uncertainty_ms(std::abs(doubt.other_clock_ms));
+         here->second.transactional().are_present();
 }
 
 bool is_about_topology(const Message& message) {
@@ -91,52 +76,29 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       writes_(peer_states_, replicas_, hlc_, router_, options.max_pending, options.requests),
       reads_(peer_states_, replicas_, options.max_pending, options.spare_read_after_ms, rng_.next(),
              options.repair_bytes_per_s,
-             {&engine,
-              [this](Partition partition) {
-                return commands_.key_locks().is_writing_parts(partition);
-              },
+             {&engine, [this](Partition partition) { return redis_->is_writing_parts(partition); },
               [this](Step& step, Partition partition) {
-                return commands_.find_primary(step, partition);
+                return redis_->find_primary(step, partition);
               },
               [this](Step& step, Partition partition, NodeIndex asker) {
-                return commands_.is_settled_primary(step, partition, asker);
+                return redis_->is_settled_primary(step, partition, asker);
               }},
-             redis::merged_string, ReadWindow(options.read_window_bytes, options.are_replies_full)),
-      time_debts_(options.cpu_clock),
-      timelines_(make_timelines()),
-      commands_(peer_states_, replicas_, hlc_, local_.keyspace_events().leaves, router_,
-                time_debts_, *timelines_, options.max_pending, Rng(Rng(rng_).next()),
-                options.run_script, options.orders, options.wants_key_events,
-                options.are_replies_full),
-      strict_commands_(peer_states_, time_debts_, Rng(Rng(rng_).next() ^ 2), options_.run_script,
-                       options_.wants_key_events, commands_.size_limiter()),
-      strict_(peer_states_, replicas_, router_, strict_commands_, Rng(Rng(rng_).next() ^ 2),
-              options.max_pending, options.requests),
+             RedisLayer::merge_strings,
+             ReadWindow(options.read_window_bytes, options.are_replies_full)),
+      redis_(RedisLayer::make({*this, options_, peer_states_, replicas_, local_.keyspace_events(),
+                               hlc_, router_, options.max_pending, options.replication.page.bytes,
+                               Rng(rng_).next()})),
+      strict_(peer_states_, replicas_, router_, redis_->strict_commands(),
+              Rng(Rng(rng_).next() ^ 2), options.max_pending, options.requests),
       scrub_(options.scrub, peer_states_, replicas_, Rng(rng_).next()),
       maintenance_(replicas_),
       syncs_(options.sync_interval_ms),
       quarantine_(peer_states_, replicas_),
+      skew_log_(peer_states_),
       fence_(ring_, replicas_),
-      disk_filter_(ring_) {}
+      disk_filter_(ring_, *redis_) {}
 
 Core::~Core() = default;
-
-std::unique_ptr<Timelines> Core::make_timelines() {
-  TimelineHooks hooks;
-  hooks.restart_replication = [this](Step& step, Partition partition) {
-    receiver_->drop_waiting(partition);
-    replication_->restart_repairs(step, partition);
-  };
-  hooks.abandon_commands = [this](Step& step, Partition partition) {
-    commands_.acknowledgements().abandon(step, partition);
-  };
-  hooks.is_writing_parts = [this](Partition partition) {
-    return commands_.key_locks().is_writing_parts(partition);
-  };
-  return std::make_unique<Timelines>(peer_states_, replicas_, std::move(hooks),
-                                     kKeyPagesOfRollback * options_.replication.page.bytes,
-                                     Rng(Rng(rng_).next() ^ 3));
-}
 
 absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   KV_CHECK(!replication_.has_value(), "recovered once");
@@ -147,9 +109,8 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   storage::WriteBatch renewed;
   const absl::StatusOr<bool> has_records = local_.load(keep_actors, is_same_disk, renewed);
   if (!has_records.ok()) return has_records.status();
-  const absl::Status loaded = timelines_->load(engine_, is_same_disk, renewed);
+  const absl::Status loaded = redis_->recover(engine_, is_same_disk, renewed);
   if (!loaded.ok()) return loaded;
-  timelines_->prepare(options_.database_partitions);
   const auto transfers_of = [this](Partition partition) {
     return replication_->transfers(partition);
   };
@@ -159,7 +120,9 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
                                              transfers_of);
   replication_.emplace(options_.replication, peer_states_, replicas_, engine_, *sender_, *receiver_,
                        Rng(rng_.next()));
-  add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, commands_.key_locks(), strict_);
+  inbox_.emplace(ReplicaInbox::Components{local_, hlc_, writes_, *redis_, *sender_, *receiver_,
+                                          *replication_, scrub_, disk_filter_});
+  add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, *redis_, strict_);
   Effects none;
   Step before_all{{}, {storage::View(engine_, none.batch), none.batch, {}}, none};
   follow_replicas(before_all);
@@ -179,12 +142,9 @@ Step Core::step_at(Now machine) {
   const auto [time, doubt] = peer_states_.clocks.verdict().correct(machine);
   // Redis commands start TTLs at Step::now, and end them earlier by their keyspace's uncertainty.
   const Now now{time.mono, doubt.latest(time.wall), time.machine};
-  if (!replicas_.empty() && keyspace_of(replicas_.begin()->second).clock_uncertainty_ms() !=
-                                std::abs(doubt.other_clock_ms))
-    set_clock_uncertainty(replicas_, doubt);
+  local_.follow_clock(doubt);
   const bool begins = std::exchange(is_flushed_, false);
   if (begins) effects_.clear();
-  if (begins) replies_seen_ = 0;
   Step step{now,
             {storage::View(engine_, effects_.batch), effects_.batch, time.wall, doubt, WallMs{}},
             effects_};
@@ -221,10 +181,10 @@ void Core::handle(Step& step, ClientScan& scan) { reads_.start(step, std::move(s
 void Core::handle(Step& step, ClientCommand& command) {
   command.level = peer_states_.effective(command.level);
   if (command.is_strict) return strict_.start(step, std::move(command));
-  start_query(step, commands_.start(step, std::move(command)));
+  redis_->start(step, std::move(command));
 }
 
-void Core::handle(Step& step, ClientControl& control) { commands_.start(step, std::move(control)); }
+void Core::handle(Step& step, ClientControl& control) { redis_->start(step, std::move(control)); }
 
 void Core::handle(Step& step, ClientChange& change) {
   if (membership_.has_value()) membership_->start(step, std::move(change));
@@ -247,11 +207,9 @@ void Core::handle(Step& step, FromPeer& event) {
 void Core::handle(Step& step, PeerUp& event) {
   peer_states_.up[event.peer.value] = true;
   sender_->on_peer_up(event.peer);
-  timelines_->on_connection_changed(event.peer);
   replication_->on_peer_up(step, event.peer);
-  commands_.on_peer_up(step, event.peer);
+  redis_->on_peer_up(step, event.peer);
   strict_.on_peer_up(event.peer);
-  name_last_published(step, peer_states_, router_, event.peer);
   if (membership_.has_value()) membership_->on_peer_up(step, event.peer);
 }
 
@@ -263,32 +221,30 @@ void Core::handle(Step& step, PeerDown& event) {
   peer_states_.follow_members(step.now);
   fence_.on_peer_down(event.peer);
   sender_->on_peer_down(event.peer);
-  timelines_->on_connection_changed(event.peer);
+  redis_->on_connection_lost(event.peer);
   receiver_->on_peer_down(event.peer);
   replication_->on_peer_down(event.peer);
   router_.on_peer_down(step, event.peer);
   writes_.on_peer_down(step, event.peer);
   reads_.on_peer_down(step, event.peer);
-  commands_.on_peer_down(step, event.peer);
+  redis_->on_peer_down(step, event.peer);
   strict_.on_peer_down(step, event.peer);
 }
 
 void Core::handle(Step& step, WallHeard& event) {
   peer_states_.clocks.hear(event.peer, event.wall, step.now, event.correction_ms);
-  log_clock_skew(step);
+  if (options_.shard == 0) skew_log_.update(step);
 }
 
 void Core::handle(Step&, DiskSpaceChanged& event) {
   disk_filter_.update(!event.low_disk.empty(), event.full_until);
   receiver_->set_low_disk(disk_filter_.is_low());
-  for (auto& [partition, replica] : replicas_)
-    keyspace_of(replica).indexes().set_low_disk(disk_filter_.is_low());
-  timelines_->set_disk(disk_filter_.is_low(), event.full_until);
+  local_.set_low_disk(disk_filter_.is_low());
   replication_->set_space({disk_filter_.is_low(), event.full_until, [this](Partition each) {
-                             return commands_.needs_repair(each) ||
-                                    replicas_.at(each).rollback().has_value();
+                             return redis_->needs_repair(each) ||
+                                    replicas_.at(each).transactional().rollback().has_value();
                            }});
-  commands_.set_low_disk(event.low_disk, event.full_until);
+  redis_->set_low_disk(event.low_disk, event.full_until);
   strict_.set_low_disk(event.low_disk, event.full_until);
   writes_.set_low_disk(std::move(event.low_disk));
 }
@@ -302,9 +258,7 @@ void Core::handle(Step& step, TopologyHeard& event) {
   if (membership_.has_value()) membership_->hear(step, event.document);
 }
 
-void Core::handle(Step&, NewSizeLimits& event) {
-  commands_.size_limiter().set_limits(event.limits);
-}
+void Core::handle(Step&, NewSizeLimits& event) { redis_->set_size_limits(event.limits); }
 
 void Core::handle(Step& step, Synced&) {
   const FlatMap<Partition, Clock> clocks = syncs_.finish();
@@ -312,19 +266,17 @@ void Core::handle(Step& step, Synced&) {
   receiver_->on_durable(step, clocks);
   for (const auto& [partition, clock] : clocks) {
     writes_.acknowledgements().on_confirmed(step, peer_states_.self, partition, clock, true);
-    commands_.acknowledgements().on_confirmed(step, peer_states_.self, partition, clock, true);
+    redis_->on_confirmed(step, peer_states_.self, partition, clock, true);
   }
   strict_.on_synced();
-  timelines_->on_synced();
-  commands_.promises().on_synced(step);
+  redis_->on_synced(step);
   if (membership_.has_value()) membership_->on_synced(step);
 }
 
 // ---- Messages of peers ----
 
 void Core::deliver(Step& step, NodeIndex from, Message& message) {
-  const auto* const group = std::get_if<Group>(&message.body);
-  if (group != nullptr && group->to_pass_on)
+  if (const auto* group = std::get_if<Group>(&message.body); group != nullptr && group->to_pass_on)
     sender_->pass_on(step, from, message.partition, *group);
   if (!disk_filter_.accepts(message, step.now.mono) &&
       (disk_filter_.is_full(step.now.mono) || !is_atomic_repair(message, replicas_)))
@@ -332,20 +284,7 @@ void Core::deliver(Step& step, NodeIndex from, Message& message) {
   if (const auto* forward = std::get_if<ForwardRequest>(&message.body))
     prepare_retry(step, replicas_, *replication_, message.partition, forward->write);
   if (!is_push(message) && deliver_to_coordinator(step, from, message)) return;
-  const auto it = replicas_.find(message.partition);
-  // The two nodes do not share this partition, or no longer do.
-  if (it == replicas_.end() || !it->second.peers().contains(from)) return;
-  if (it->second.is_corrupt() && !Quarantine::lets_through(message)) return;
-  if (!timelines_->admits(from, message)) {
-    if (group != nullptr) receiver_->send_receipt(from, message.partition, *group);
-    return;
-  }
-  const absl::Status status = deliver_to_replica(step, from, it->second, message);
-  if (!status.ok())
-    step.effects.warnings.push_back(absl::StrCat("message of a peer: ", status.ToString()));
-  if (it->second.take_corrected())
-    for (const auto& [peer, clock] : it->second.peers())
-      replication_->exchange(step, peer, it->first);
+  inbox_->deliver(step, from, message);
 }
 
 void Core::deliver_held(Step& step, NodeIndex from, std::optional<Partition> partition) {
@@ -371,142 +310,30 @@ bool Core::deliver_to_coordinator(Step& step, NodeIndex from, Message& message) 
   else if (auto* known = std::get_if<WriteAnswer>(&message.body))
     writes_.on_write_answer(step, from, *known);
   else if (auto* repair = std::get_if<Repair>(&message.body))
-    on_repair(step, partition, *repair);
-  else if (auto* command = std::get_if<CommandRequest>(&message.body))
-    start_query(step, commands_.on_request(step, from, partition, std::move(*command)));
-  else if (auto* answered = std::get_if<CommandReply>(&message.body))
-    commands_.on_reply(step, from, std::move(*answered));
-  else if (auto* progress = std::get_if<ProgressQuery>(&message.body))
-    commands_.on_progress_query(step, from, partition, *progress);
-  else if (auto* election = std::get_if<ElectionMessage>(&message.body))
-    commands_.on_election(step, from, partition, *election);
-  else if (auto* status = std::get_if<TimelineStatus>(&message.body))
-    timelines_->on_status(from, partition, std::move(*status), message.version);
-  else if (auto* published = std::get_if<Published>(&message.body); published == nullptr)
-    return strict_.handle(step, from, message);
-  else if (!commands_.size_limiter().on_use_report(step, published->publication))
-    on_published(step, peer_states_, router_, from, partition, std::move(*published));
+    inbox_->on_repair(step, partition, *repair);
+  else
+    return redis_->handle(step, from, message) || strict_.handle(step, from, message);
   return true;
-}
-
-absl::Status Core::deliver_to_replica(Step& step, NodeIndex from, Replica& replica,
-                                      Message& message) {
-  if (auto* group = std::get_if<Group>(&message.body))
-    return receive(step, from, replica, std::move(*group));
-  if (const auto* delta = std::get_if<Delta>(&message.body))
-    return receiver_->on_delta(step, from, replica, *delta);
-  if (auto* receipt = std::get_if<Receipt>(&message.body)) {
-    sender_->pause(from, replica.partition(), std::move(receipt->paused), step.now.mono);
-    replication_->on_acknowledged(step, from, replica, receipt->dots, true);
-    return absl::OkStatus();
-  }
-  if (auto* ack = std::get_if<Ack>(&message.body)) {
-    replica.note_acknowledged(from, ack->dots, ack->durable);
-    replication_->on_acknowledged(step, from, replica, ack->dots,
-                                  !ack->is_repeated && !ack->durable);
-    writes_.acknowledgements().on_acknowledged(step, from, replica.partition(), *ack);
-    commands_.on_acknowledged(step, from, replica.partition(), *ack);
-    return absl::OkStatus();
-  }
-  if (const auto* retraction = std::get_if<Retraction>(&message.body))
-    return replica.retract_conflicts(step.tx, *retraction);
-  if (auto* probe = std::get_if<Probe>(&message.body)) {
-    keyspace_of(replica).provisional_deletes().set_peer_supports_provisional(
-        from, probe->knows_provisional_ends);
-    sender_->set_takes_groups(from, probe->takes_groups);
-    replication_->on_probe(step, from, replica, *probe, message.version);
-    const bool is_equal = probe->applied == replica.clock().digest();
-    confirm_known(step, from, replica, is_equal ? replica.clock() : Clock{});
-    return absl::OkStatus();
-  }
-  if (auto* statement = std::get_if<Statement>(&message.body)) {
-    local_.guard_actor(step, replica, statement->applied);
-    replication_->on_statement(step, from, replica, *statement, message.version);
-    confirm_known(step, from, replica, statement->applied);
-    return absl::OkStatus();
-  }
-  if (auto* request = std::get_if<SyncRequest>(&message.body)) {
-    local_.guard_actor(step, replica, request->applied);
-    const absl::Status status =
-        replication_->on_sync_request(step, from, replica, *request, message.version);
-    confirm_known(step, from, replica, request->applied);
-    return status;
-  }
-  if (auto* asked = std::get_if<ScrubRequest>(&message.body))
-    return scrub_.on_request(step, from, replica, *asked);
-  if (auto* told = std::get_if<ScrubReply>(&message.body))
-    return scrub_.on_reply(step, from, replica, std::move(*told));
-  auto* page = std::get_if<SyncPage>(&message.body);
-  KV_CHECK(page != nullptr, "every kind of message is handled");
-  local_.guard_actor(step, replica, page->applied);
-  if (page->more || page->full || page->is_part)
-    commands_.replica_reads().on_partial_repair(replica.partition());
-  const absl::Status status =
-      replication_->on_sync_page(step, from, replica, *page, message.version);
-  confirm_known(step, from, replica, page->applied);
-  return status;
-}
-
-absl::Status Core::receive(Step& step, NodeIndex from, Replica& replica, Group&& group) {
-  if (!disk_filter_.is_low()) return receiver_->on_group(step, from, replica, std::move(group));
-  // Refused commands must not fill the sender's window, or it would stop sending deletes.
-  if (group.predecessors.has_value()) receiver_->send_receipt(from, replica.partition(), group);
-  absl::Status status;
-  for (Group& command : disk_filter_.accepted_commands(replica.partition(), group, step.now.mono))
-    status.Update(receiver_->on_group(step, from, replica, std::move(command)));
-  return status;
-}
-
-void Core::on_repair(Step& step, Partition partition, const Repair& repair) {
-  const auto it = replicas_.find(partition);
-  if (it == replicas_.end() || it->second.is_corrupt()) return;
-  hlc_.observe(step.tx.wall, repair.version.hlc);
-  local_.guard_actor(step, it->second, Clock{repair.version.dot});
-  const absl::Status status = replication_->on_repair(step, it->second, repair);
-  if (!status.ok()) step.effects.warnings.push_back(absl::StrCat("repair: ", status.ToString()));
-}
-
-void Core::confirm_known(Step& step, NodeIndex peer, const Replica& replica, const Clock& stated) {
-  const PeerClock& known = replica.peers().at(peer);
-  [[maybe_unused]] const std::size_t before = writes_.pending();
-  writes_.acknowledgements().on_exchanged(step, peer, replica, stated);
-  commands_.acknowledgements().on_confirmed(step, peer, replica.partition(), known.applied);
-  commands_.acknowledgements().on_confirmed(step, peer, replica.partition(), known.durable, true);
-  if (writes_.pending() < before) KV_MARK(kWriteConfirmedByExchange);
 }
 
 // ---- Work that one component leaves to another ----
 
 void Core::finish_step(Step& step) {
-  pass_query_replies(step);
-  commands_.serve_reads(step);
+  redis_->finish_step(step);
   push_writes(step);
   start_repairs(step);
   if (step.outbox.wants_sync) syncs_.hurry();
-  if (local_.keyspace_events().leaves.has_woken()) commands_.blocked_clients().wake(step);
+  if (local_.keyspace_events().leaves.has_woken()) redis_->wake_blocked_clients(step);
 }
 
-void Core::start_query(Step& step, std::optional<ClientGet> query) {
-  if (query.has_value()) reads_.start(step, *std::move(query));
-}
+void Core::start_query(Step& step, ClientGet query) { reads_.start(step, std::move(query)); }
 
-void Core::pass_query_replies(Step& step) {
-  std::vector<ClientReply>& replies = step.effects.replies;
-  while (commands_.dispatcher().has_queries() && replies_seen_ < replies.size()) {
-    auto* const read = std::get_if<ClientReadReply>(&replies[replies_seen_]);
-    if (read == nullptr || !commands_.dispatcher().is_queried(read->id)) {
-      ++replies_seen_;
-      continue;
-    }
-    ClientReadReply known = std::move(*read);
-    replies.erase(replies.begin() + static_cast<std::ptrdiff_t>(replies_seen_));
-    commands_.on_query_reply(step, std::move(known));
-  }
+void Core::restart_replication(Step& step, Partition partition) {
+  receiver_->drop_waiting(partition);
+  replication_->restart_repairs(step, partition);
 }
 
 void Core::push_writes(Step& step) {
-  for (const Partition partition : step.outbox.unfenced) timelines_->note_command(partition, false);
-  step.outbox.unfenced.clear();
   sender_->push(step, std::exchange(step.outbox.pushes, {}));
   for (Envelope& envelope : std::exchange(step.outbox.messages, {}))
     step.effects.messages.push_back(std::move(envelope));
@@ -515,7 +342,7 @@ void Core::push_writes(Step& step) {
 void Core::start_repairs(Step& step) {
   for (auto& [partition, repair] : std::exchange(step.outbox.repairs, {}))
     if (const Message own{partition, std::move(repair)}; disk_filter_.accepts(own, step.now.mono))
-      on_repair(step, partition, std::get<Repair>(own.body));
+      inbox_->on_repair(step, partition, std::get<Repair>(own.body));
   for (const auto& [partition, node] : std::exchange(step.outbox.exchanges, {}))
     replication_->exchange(step, node, partition);
 }
@@ -535,11 +362,10 @@ void Core::adopt_next_ring(Step& step) {
   peer_states_.follow_members(step.now);
   const LocalReplicas::Changes changes = local_.follow_ring(before, step.effects.batch);
   forget(changes.released);
-  set_clock_uncertainty(replicas_, step.tx.doubt);
+  local_.set_clock_uncertainty(step.tx.doubt);
   for (const Partition partition : changes.created) syncs_.mark_unsynced(partition);
   follow_replicas(step);
-  timelines_->on_new_ring(step);
-  timelines_->prepare(options_.database_partitions);
+  redis_->on_new_replicas(step);
   std::set<Partition> changed = changes.released;
   for (std::uint32_t p = options_.shard; p < ring_.all_partitions(); p += options_.shards) {
     const Partition partition{static_cast<std::uint16_t>(p)};
@@ -549,7 +375,7 @@ void Core::adopt_next_ring(Step& step) {
   fetch_moving_partitions(step, ring_, replicas_, *replication_);
   writes_.on_new_ring(step, changed);
   reads_.on_new_ring(step, changed);
-  commands_.on_new_ring(step);
+  redis_->on_new_ring(step);
   strict_.on_new_ring();
   if (membership_.has_value()) membership_->on_taken(step);
   for (FromPeer& event : fence_.take_messages()) handle(step, event);
@@ -578,7 +404,7 @@ void Core::follow_replicas(Step& step) {
 void Core::forget(const std::set<Partition>& released) {
   for (const Partition partition : released) {
     syncs_.forget(partition);
-    timelines_->forget(partition);
+    redis_->forget(partition);
     quarantine_.forget(partition);
     scrub_.forget(partition);
   }
@@ -592,9 +418,7 @@ Effects& Core::flush(Now now) {
   router_.expire(step);
   writes_.expire(step);
   reads_.expire(step);
-  pass_query_replies(step);
-  commands_.expire(step);
-  timelines_->advance(step);
+  redis_->end_turn(step);
   push_writes(step);
   start_repairs(step);
   if (next_replication_tick_ <= now.mono) replication_->tick(step);
@@ -619,16 +443,15 @@ Effects& Core::flush(Now now) {
   sender_->flush(step);
   persist(step);
   next_replication_tick_ = replication_->next_wake();
-  effects_.wake_at = std::min(
-      {router_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
-       commands_.next_deadline(), next_replication_tick_, held_writes_.next_deadline(),
-       receiver_->next_wake(now.mono), scrub_.next_wake(), timelines_->next_wake(),
-       strict_.next_wake(), syncs_.next_wake(), next_maintenance_, maintenance_.next_turn()});
+  effects_.wake_at =
+      std::min({router_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
+                redis_->next_wake(), next_replication_tick_, held_writes_.next_deadline(),
+                receiver_->next_wake(now.mono), scrub_.next_wake(), strict_.next_wake(),
+                syncs_.next_wake(), next_maintenance_, maintenance_.next_turn()});
   if (membership_.has_value())
     effects_.wake_at = std::min(effects_.wake_at, membership_->next_wake());
   if (next_ring_ != nullptr)
     effects_.wake_at = std::min(effects_.wake_at, after_us(now.mono, erases ? kErasedUs : 1));
-  commands_.promises().stamp_acknowledgements(step);
   for (Envelope& envelope : effects_.messages) envelope.message.version = ring_.version();
   is_flushed_ = true;
   return effects_;
@@ -640,13 +463,13 @@ bool Core::maintain(Step& step) {
   const bool is_time = next_maintenance_ <= step.now.mono;
   if (is_time && !disk_filter_.is_full(step.now.mono)) maintenance_.schedule_all();
   if (maintenance_.next_turn() <= step.now.mono) {
-    local_.keyspace_events().wants_expired = commands_.has_listeners();
+    redis_->before_maintenance();
     const std::size_t changes = step.tx.batch.changes().size() + local_.events().logged;
     step.tx.confirmed = peer_states_.clocks.confirmed(step.now);
     if (KV_PLANTED(kErasedByOwnClock)) step.tx.confirmed = step.tx.wall = step.now.machine;
     maintenance_.run_turn(step, changes, client_events_ > 0);
     push_writes(step);
-    commands_.publish_expired(step, std::exchange(local_.keyspace_events().expired, {}));
+    redis_->after_maintenance(step);
     strict_.expire(step, std::exchange(local_.events().to_expire, {}));
   }
   if (!is_time) return false;
@@ -655,30 +478,11 @@ bool Core::maintain(Step& step) {
   peer_debts_.update(replicas_, step.now.mono);
   strict_.maintain(step.now.mono);
   peer_states_.clocks.review(step.now);
-  log_clock_skew(step);  // The clock may be set while no heartbeat arrives.
+  // The clock may be set while no heartbeat arrives.
+  if (options_.shard == 0) skew_log_.update(step);
   next_maintenance_ = after_ms(step.now.mono, options_.maintenance_interval_ms);
   if (KV_PLANTED(kSpins)) next_maintenance_ = step.now.mono;
   return true;
-}
-
-void Core::log_clock_skew(Step& step) {
-  if (options_.shard != 0) return;
-  const Skew skew = skew_at(step.now);
-  if (std::exchange(logged_skew_, skew) == skew) return;
-  if (skew == Skew::kNone)
-    step.effects.warnings.emplace_back(
-        "the wall clock agrees with the majority's again: writes are ordered here again");
-  else
-    step.effects.warnings.push_back(absl::StrCat(
-        peer_states_.clock_off(step.now),
-        skew == Skew::kOff ? ": it orders no writes until its clock is set, and uses their time"
-                           : ": it uses their time until its clock is set"));
-}
-
-Core::Skew Core::skew_at(Now now) const {
-  if (peer_states_.clocks.is_off(now)) return Skew::kOff;
-  const bool is_corrected = peer_states_.clocks.verdict().correct(now).now.wall != now.machine;
-  return is_corrected ? Skew::kCorrected : Skew::kNone;
 }
 
 void Core::discard_corrupt(Step& step) {
@@ -699,15 +503,12 @@ void Core::persist(Step& step) {
   if (auto warning = events.full_keys.take_warning(step.now.mono); warning.has_value())
     step.effects.warnings.push_back(*std::move(warning));
   if (step.outbox.wants_sync) syncs_.hurry();
-  const bool has_unsynced_timelines = timelines_->flush(step);
-  const bool has_unsynced_votes = has_unsynced_timelines || strict_.awaits_sync() ||
-                                  commands_.promises().awaits_sync() ||
+  const bool has_unsynced_votes = redis_->flush(step) || strict_.awaits_sync() ||
                                   (membership_.has_value() && membership_->awaits_sync());
   if (!syncs_.start_if_due(replicas_, has_unsynced_votes, step.now.mono)) return;
   if (membership_.has_value()) membership_->on_sync_begun();
   strict_.on_sync_begun();
-  timelines_->on_sync_begun();
-  commands_.promises().on_sync_begun();
+  redis_->on_sync_begun();
   step.effects.sync = true;
 }
 
@@ -718,14 +519,8 @@ CoreStatus Core::status(Now now) const {
   for (std::size_t i = 0; i < status.peers.size(); ++i)
     status.peers[i].debt_age_ms =
         peer_debts_.age_ms(NodeIndex{static_cast<std::uint16_t>(i)}, now.mono);
-  status.rolled_back_writes = timelines_->rolled_back_writes();
   status.replicas_discarded = quarantine_.discarded();
   status.waiting_command_bytes = receiver_->waiting_bytes();
-  for (const auto& [partition, replica] : replicas_) {
-    status.request_ids += replica.requests().size();
-    status.stored_indexes += keyspace_of(replica).indexes().catalog().keys().size();
-    status.stored_index_resets += keyspace_of(replica).indexes().resets();
-  }
   for (const FullKey& key : local_.events().full_keys.listed())
     if (replicas_.contains(key.partition)) status.full_keys.push_back(key);
   status.request_filter_bytes = local_.request_filter_bytes();
@@ -733,14 +528,16 @@ CoreStatus Core::status(Now now) const {
   status.max_key_cache_bytes = local_.key_cache().budget();
   if (membership_.has_value() && ring_.is_member(peer_states_.self) && !remembers_votes())
     status.membership_waiting = 1;
-  status.redis_homes = commands_.election().count_here();
-  status.databases = commands_.size_limiter().status();
+  RedisStatus redis = redis_->status();
+  status.redis_homes = redis.primaries;
+  status.rolled_back_writes = redis.rolled_back_writes;
+  status.databases = std::move(redis.databases);
   status.reads = reads_.counters();
   status.scrub = scrub_.counters();
   status.strict = strict_.counters();
   status.pending_requests =
-      writes_.pending() + reads_.pending() + commands_.pending() + strict_.pending();
-  status.skewed = skew_at(now) != Skew::kNone;
+      writes_.pending() + reads_.pending() + redis.pending_commands + strict_.pending();
+  status.skewed = skew_log_.is_skewed(now);
   status.clock_skew_ms = peer_states_.clocks.skew_ms(now);
   status.staged_repair_bytes = replication_->staged_bytes();
   status.anti_entropy = replication_->counters();

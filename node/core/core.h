@@ -19,6 +19,7 @@
 #include "absl/status/status.h"
 #include "node/coordinator/reads.h"
 #include "node/coordinator/writes.h"
+#include "node/core/clock_skew_log.h"
 #include "node/core/events.h"
 #include "node/core/held_writes.h"
 #include "node/core/local_replicas.h"
@@ -27,13 +28,13 @@
 #include "node/core/options.h"
 #include "node/core/peer_debts.h"
 #include "node/core/quarantine.h"
+#include "node/core/replica_inbox.h"
 #include "node/core/replica_inspector.h"
 #include "node/core/status.h"
 #include "node/core/sync_scheduler.h"
 #include "node/core/topology/membership.h"
 #include "node/core/topology/topology_fence.h"
-#include "node/redis/executor/executor.h"
-#include "node/redis/executor/strict_commands.h"
+#include "node/redis/redis_layer.h"
 #include "node/replication/replication.h"
 #include "node/replication/scrub.h"
 #include "node/strict/strict_keys.h"
@@ -42,7 +43,6 @@ namespace kv {
 
 class PushReceiver;
 class PushSender;
-class Timelines;
 
 // The current use of the resources that CoreOptions limits. The simulator checks the limits with it.
 struct ResourceUse {
@@ -60,7 +60,7 @@ struct ResourceUse {
   std::size_t waiting_bytes = 0;
 };
 
-class Core {
+class Core final : private RedisLayer::Host {
  public:
   // Copies `ring`; later versions arrive as NewTopology events. `engine` outlives the core, and
   // nobody else changes the keys of the core's partitions.
@@ -102,9 +102,9 @@ class Core {
   const ClockVerdict& clock_verdict() const { return peer_states_.clocks.verdict(); }
   // Returns the key cache, which the node shrinks to stay within its memory budget.
   KeyCache& key_cache() { return local_.key_cache(); }
-  // Returns the router's record of its last pub/sub messages. A core that replaces this one in a
+  // Returns the record of the last pub/sub messages. A core that replaces this one in a
   // running node must take it over before its first PeerUp.
-  LastPublished& last_published() { return router_.last_published(); }
+  LastPublished& last_published() { return redis_->last_published(); }
 
   // ---- Statistics ----
 
@@ -120,11 +120,6 @@ class Core {
   std::uint64_t expired_keys() const { return local_.keyspace_events().expired_keys; }
 
  private:
-  // kCorrected: the node is isolated and only remembered clocks outvote its own, so it still orders writes.
-  enum class Skew : std::uint8_t { kNone, kCorrected, kOff };
-
-  // Connects the timelines to the components that a change of timeline affects.
-  std::unique_ptr<Timelines> make_timelines();
   // Returns the context for one step, and starts a new group if the last one was flushed. This is the
   // one place where a wrong wall clock is corrected for all parts of the core.
   Step step_at(Now machine);
@@ -156,24 +151,14 @@ class Core {
   void deliver_held(Step& step, NodeIndex from, std::optional<Partition> partition = {});
   // Routes a message that belongs to a client's request. Returns false for any other message.
   bool deliver_to_coordinator(Step& step, NodeIndex from, Message& message);
-  // Routes a message of replication, anti-entropy or scrub.
-  absl::Status deliver_to_replica(Step& step, NodeIndex from, Replica& replica, Message& message);
-  // Passes a group to the receiver, without the commands that a low disk refuses.
-  absl::Status receive(Step& step, NodeIndex from, Replica& replica, Group&& group);
-  // Applies a read repair to the local replica.
-  void on_repair(Step& step, Partition partition, const Repair& repair);
-  // Counts the peer's known clocks as acknowledgements, in case a delta or its Ack was lost.
-  // `stated` holds the dots that the peer has just reported as applied.
-  void confirm_known(Step& step, NodeIndex peer, const Replica& replica, const Clock& stated);
 
   // ---- Work that one component leaves to another ----
 
+  // These two implement RedisLayer::Host.
+  void start_query(Step& step, ClientGet query) override;
+  void restart_replication(Step& step, Partition partition) override;
   // Does all of the following, and serves the clients that waited for the step's changes.
   void finish_step(Step& step);
-  // Starts the read that a Redis command needs before it can run, if there is one.
-  void start_query(Step& step, std::optional<ClientGet> query);
-  // Takes the replies to such reads out of the effects, and gives them to their commands.
-  void pass_query_replies(Step& step);
   // Sends the deltas in the step's outbox, and then its messages.
   void push_writes(Step& step);
   // Applies the read repairs in the step's outbox, and starts its anti-entropy sessions.
@@ -193,9 +178,6 @@ class Core {
   // Runs a turn of the maintenance tasks and the periodic checks, each if it is due. Returns true if
   // the periodic checks ran.
   bool maintain(Step& step);
-  // Warns when the wall clock has become skewed, or right again.
-  void log_clock_skew(Step& step);
-  Skew skew_at(Now now) const;
   // Discards the corrupt replicas that peers can restore, and starts to rebuild them.
   void discard_corrupt(Step& step);
   // Adds the records of changed replicas to the batch, and asks for a sync if one is due.
@@ -215,10 +197,7 @@ class Core {
   Router router_;
   Writes writes_;
   Reads reads_;
-  TimeDebts time_debts_;
-  const std::unique_ptr<Timelines> timelines_;
-  CommandExecutor commands_;
-  StrictCommands strict_commands_;
+  const std::unique_ptr<RedisLayer> redis_;
   StrictKeys strict_;
 
   // These work in the background.
@@ -231,19 +210,19 @@ class Core {
   SyncScheduler syncs_;
   Quarantine quarantine_;
   PeerDebts peer_debts_;
+  ClockSkewLog skew_log_;
 
   // A peer's message passes these in order before it is handled.
   TopologyFence fence_;
   HeldWrites held_writes_;
   LowDiskFilter disk_filter_;
+  std::optional<ReplicaInbox> inbox_;  // recover() creates it.
 
   Effects effects_;
   bool is_flushed_ = true;  // `effects_` has been handed out, so the next step starts a group.
-  std::size_t replies_seen_ = 0;     // How many of the replies pass_query_replies() has checked.
   std::uint64_t client_events_ = 0;  // The events caused by clients since the last periodic checks.
   Instant next_maintenance_ = kNever;  // When the periodic checks are due.
   Instant next_replication_tick_;
-  Skew logged_skew_ = Skew::kNone;
 };
 
 }  // namespace kv

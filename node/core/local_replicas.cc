@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/keyspace/index/stored_indexes.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -159,6 +160,16 @@ void LocalReplicas::release(Partition partition) {
 
 void LocalReplicas::erase_leftovers(storage::WriteBatch& batch) {
   for (const Partition partition : std::exchange(leftovers_, {})) erase_partition(batch, partition);
+}
+
+void LocalReplicas::set_clock_uncertainty(TimeDoubt doubt) {
+  clock_uncertainty_ms_ = std::abs(doubt.other_clock_ms);
+  for (auto& [partition, keyspace] : keyspaces_)
+    keyspace.set_clock_uncertainty_ms(clock_uncertainty_ms_);
+}
+
+void LocalReplicas::set_low_disk(bool is_low) {
+  for (auto& [partition, keyspace] : keyspaces_) keyspace.indexes().set_low_disk(is_low);
 }
 
 void LocalReplicas::discard(Partition partition, storage::WriteBatch& batch) {

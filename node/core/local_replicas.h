@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 #include <set>
 #include <vector>
@@ -73,6 +74,15 @@ class LocalReplicas {
   // which the replica lacks. That happens when the data directory has been rolled back.
   void guard_actor(Step& step, Replica& replica, const Clock& claims);
 
+  // Tells the keyspaces how far the wall clock may be off, by which they end TTLs early.
+  void set_clock_uncertainty(TimeDoubt doubt);
+  // Does the same if that has changed. It is cheap enough for every step.
+  void follow_clock(TimeDoubt doubt) {
+    if (std::abs(doubt.other_clock_ms) != clock_uncertainty_ms_) set_clock_uncertainty(doubt);
+  }
+  // On a low disk, the keyspaces build no stored indexes.
+  void set_low_disk(bool is_low);
+
   // Erases a corrupt replica, which starts again empty under a new actor.
   void discard(Partition partition, storage::WriteBatch& batch);
 
@@ -107,6 +117,7 @@ class LocalReplicas {
   Replicas replicas_;
   Keyspaces keyspaces_;
   std::set<Partition> leftovers_;  // The partitions whose data is to be erased.
+  std::int64_t clock_uncertainty_ms_ = 0;
 };
 
 }  // namespace kv

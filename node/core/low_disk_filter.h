@@ -9,14 +9,15 @@
 
 #include "node/base/time.h"
 #include "node/messages/message.h"
+#include "node/redis/redis_layer.h"
 #include "node/ring/ring.h"
 
 namespace kv {
 
 class LowDiskFilter {
  public:
-  // `ring` outlives the filter.
-  explicit LowDiskFilter(const Ring& ring) : ring_(ring) {}
+  // Both arguments outlive the filter.
+  LowDiskFilter(const Ring& ring, RedisLayer& redis) : ring_(ring), redis_(redis) {}
 
   void update(bool is_low, Instant full_until) {
     is_low_ = is_low;
@@ -35,14 +36,11 @@ class LowDiskFilter {
 
  private:
   bool accepts_while_low(const Message& message, Instant now);
-  // Returns true for a delete, a lazy delete, or the new summary of a Redis stream that was trimmed.
-  bool is_part_of_removal(const Delta& delta);
 
   const Ring& ring_;
+  RedisLayer& redis_;
   bool is_low_ = false;
   Instant full_until_{};
-  // The dot after the last dropped entry of a Redis stream. A summary with this dot is XADD's.
-  Dot after_skipped_entry_{};
 };
 
 }  // namespace kv

@@ -18,7 +18,8 @@ void MaintenanceScheduler::run_turn(Step& step, std::size_t changes, bool has_cl
     last_visited_ = *next;
     const auto it = replicas_.find(last_visited_);
     const bool is_usable = it != replicas_.end() && !it->second.is_corrupt() &&
-                           !it->second.is_installing() && !it->second.rollback().has_value();
+                           !it->second.transactional().is_installing() &&
+                           !it->second.transactional().rollback().has_value();
     const std::size_t done = is_usable ? run_tasks(step, it->second, {left, has_clients}) : 0;
     if (done < left) scheduled_.erase(next);
     left -= std::min(left, done);

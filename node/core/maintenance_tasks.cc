@@ -36,7 +36,7 @@ std::optional<WallMs> agreed_time(const PeerStates& peer_states, const Replica& 
 void push_gc_deltas(Step& step, Replica& replica) {
   for (Delta& delta : keyspace_of(replica).take_gc_deltas())
     step.outbox.pushes.emplace_back(replica.partition(), std::move(delta));
-  std::vector<Delta> clean_ups = replica.take_clean_ups();
+  std::vector<Delta> clean_ups = replica.transactional().take_clean_ups();
   for (std::size_t i = 0; i < clean_ups.size(); ++i) {
     clean_ups[i].answered = true;
     clean_ups[i].has_next = i + 1 < clean_ups.size();
@@ -89,10 +89,10 @@ class RepairModeTask final : public MaintenanceTask {
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
     constexpr std::int64_t kIdleMs = 600'000;
-    if (!replica.has_transactional_keys()) return 0;
+    if (!replica.transactional().are_present()) return 0;
     Idle& idle = idle_[replica.partition()];
-    if (replica.take_transactional_use()) idle = {step.now.mono, replica.clock()};
-    if (step.now.mono < after_ms(idle.since, kIdleMs) || replica.is_incomplete() ||
+    if (replica.transactional().take_use()) idle = {step.now.mono, replica.clock()};
+    if (step.now.mono < after_ms(idle.since, kIdleMs) || replica.transactional().is_incomplete() ||
         !replica.stable().covers(idle.clock))
       return 0;
     idle.since = step.now.mono;
@@ -111,15 +111,15 @@ class RepairModeTask final : public MaintenanceTask {
     const std::string from = partition + static_cast<char>(PolicyKind::kRedis);
     bool is_empty = true;
     std::size_t visited = 0;
-    absl::Status status = view.scan(storage::Family::kObjects, from, storage::prefix_end(from),
-                                    [&](std::string_view key, std::string_view record) {
-                                      visited += record.size() / kBytesPerWorkUnit;
-                                      is_empty =
-                                          !replica.is_transactional(key.substr(partition.size())) &&
-                                          ++visited < budget.entries;
-                                      return is_empty;
-                                    });
-    if (status.ok() && is_empty) replica.unmark_transactional();
+    absl::Status status =
+        view.scan(storage::Family::kObjects, from, storage::prefix_end(from),
+                  [&](std::string_view key, std::string_view record) {
+                    visited += record.size() / kBytesPerWorkUnit;
+                    is_empty = !replica.transactional().contains(key.substr(partition.size())) &&
+                               ++visited < budget.entries;
+                    return is_empty;
+                  });
+    if (status.ok() && is_empty) replica.transactional().mark_absent();
     return status;
   }
 
@@ -180,8 +180,8 @@ class DueVersionsTask final : public MaintenanceTask {
 class ExpiredKeysTask final : public MaintenanceTask {
  public:
   ExpiredKeysTask(const CoreOptions& options, const PeerStates& peer_states, HlcClock& hlc,
-                  const KeyLocks& key_locks)
-      : options_(options), peer_states_(peer_states), hlc_(hlc), key_locks_(key_locks) {}
+                  const RedisLayer& redis)
+      : options_(options), peer_states_(peer_states), hlc_(hlc), redis_(redis) {}
 
   std::string_view name() const override { return "expired_keys"; }
 
@@ -193,7 +193,7 @@ class ExpiredKeysTask final : public MaintenanceTask {
         grace = {WallMs{agreed->ms - options_.expiry_grace_ms},
                  Quorum(peer_states_.ring, replica.partition(), Level::kQuorum), peer_states_.self};
     // A command that runs in several turns still sees the keys that were alive at its start.
-    const WallMs in_use_since = key_locks_.oldest_time(replica.partition(), step.tx.earliest());
+    const WallMs in_use_since = redis_.oldest_time_in_use(replica.partition(), step.tx.earliest());
     auto done =
         keyspace_of(replica).delete_expired(step.tx, hlc_, in_use_since, budget.entries, grace);
     push_gc_deltas(step, replica);
@@ -208,7 +208,7 @@ class ExpiredKeysTask final : public MaintenanceTask {
   const CoreOptions& options_;
   const PeerStates& peer_states_;
   HlcClock& hlc_;
-  const KeyLocks& key_locks_;
+  const RedisLayer& redis_;
 };
 
 // Deletes the leaves of lazily deleted keys and flushed databases.
@@ -359,12 +359,12 @@ class TrimConflictsTask final : public MaintenanceTask {
 }  // namespace
 
 void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& options,
-                           const PeerStates& peer_states, HlcClock& hlc, const KeyLocks& key_locks,
+                           const PeerStates& peer_states, HlcClock& hlc, const RedisLayer& redis,
                            const StrictKeys& strict) {
   scheduler.add(std::make_unique<PruneLogTask>());
   scheduler.add(std::make_unique<CutLogTask>(options, peer_states));
   scheduler.add(std::make_unique<DueVersionsTask>(peer_states, strict));
-  scheduler.add(std::make_unique<ExpiredKeysTask>(options, peer_states, hlc, key_locks));
+  scheduler.add(std::make_unique<ExpiredKeysTask>(options, peer_states, hlc, redis));
   scheduler.add(std::make_unique<LazyDeletesTask>(peer_states, hlc));
   scheduler.add(std::make_unique<OrphanSegmentsTask>(peer_states, hlc));
   scheduler.add(std::make_unique<BuildIndexesTask>());

@@ -6,7 +6,7 @@
 #include "node/base/hlc.h"
 #include "node/core/maintenance.h"
 #include "node/core/options.h"
-#include "node/redis/executor/key_locks.h"
+#include "node/redis/redis_layer.h"
 #include "node/replica/peer_states.h"
 #include "node/strict/strict_keys.h"
 
@@ -15,7 +15,7 @@ namespace kv {
 // Adds all tasks to `scheduler`. The tasks keep references to the other arguments, and need every
 // replica to have a Keyspace.
 void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& options,
-                           const PeerStates& peer_states, HlcClock& hlc, const KeyLocks& key_locks,
+                           const PeerStates& peer_states, HlcClock& hlc, const RedisLayer& redis,
                            const StrictKeys& strict);
 
 }  // namespace kv

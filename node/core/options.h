@@ -4,19 +4,17 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <string>
 
-#include "node/base/byte_budget.h"
 #include "node/coordinator/reads.h"
 #include "node/coordinator/router.h"
-#include "node/redis/executor/executor.h"
+#include "node/redis/redis_layer.h"
 #include "node/replication/replication.h"
 #include "node/replication/scrub.h"
 
 namespace kv {
 
-struct CoreOptions {
+struct CoreOptions : RedisOptions {
   // The core owns the partitions p for which p % shards == shard.
   std::uint32_t shard = 0;
   std::uint32_t shards = 1;
@@ -35,9 +33,6 @@ struct CoreOptions {
   std::size_t max_pending = 10'000;
   // The length beyond which a partition's dot log is cut.
   std::uint64_t max_log_entries = 250'000;
-  // The partitions that may hold a whole Redis database. The dot log of each may be as long as
-  // those of all partitions together.
-  std::set<Partition> database_partitions{};
   RequestLimits requests;
   // How many forwarded requests the router remembers in order to recognize repetitions.
   std::size_t max_remembered = Router::kRemembered;
@@ -45,14 +40,8 @@ struct CoreOptions {
   std::int64_t process_pause_ms = Router::kPauseMs;
   // The size of the key cache, including the indexes of its keys.
   std::size_t key_cache_bytes = 0;
-  redis::Orders::Limits orders;  // The limits for work on large Redis keys.
   ReplicationOptions replication;
   ScrubOptions scrub;
-  redis::RunScript run_script;             // If null, scripts are rejected.
-  redis::WantsKeyEvents wants_key_events;  // If null, no keyspace events are published.
-  TimeDebts::CpuClock cpu_clock{};         // If null, users are not charged for processor time.
-  // Tells large replies to wait for room in the send buffers. If null, there is always room.
-  BuffersAreFull are_replies_full{};
   // The bytes that large reads in progress may hold together.
   std::size_t read_window_bytes = kReadWindowBytes;
   // If true, shard 0 votes on the topology. Otherwise the topology never changes.

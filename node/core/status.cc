@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "node/keyspace/index/stored_indexes.h"
+#include "node/keyspace/keyspace.h"
+
 namespace kv {
 namespace {
 
@@ -50,8 +53,11 @@ CoreStatus replica_status(const CoreOptions& options, const PeerStates& peer_sta
       status.strict_waiting += replica.may_vote() ? 0U : 1U;
       status.keys += replica.live_keys();
     }
+    status.request_ids += replica.requests().size();
+    status.stored_indexes += keyspace_of(replica).indexes().catalog().keys().size();
+    status.stored_index_resets += keyspace_of(replica).indexes().resets();
     status.markers += replica.state().markers;
-    status.replicas_installing += replica.is_installing() ? 1U : 0U;
+    status.replicas_installing += replica.transactional().is_installing() ? 1U : 0U;
     status.replicas_unfit += replica.is_in_sync() ? 0U : 1U;
     status.replicas_filling += replica.is_in_sync() || replica.is_corrupt() ? 0U : 1U;
     status.dot_log_entries += replica.logged().count();

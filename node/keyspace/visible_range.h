@@ -5,7 +5,7 @@
 //   - Leaf `e` holds the key's expiry, wherever that is stored.
 //   - The leaves `D`, `E` and `T` have no versions.
 // So no replica may store these items. Expired fields, and keys that have expired as a whole, are
-// included. The coordinator drops them (node/coordinator/scans/scan_visible.h).
+// included. The coordinator drops them (node/keyspace/scan_visible.h).
 #pragma once
 
 #include <cstddef>

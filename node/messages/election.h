@@ -1,5 +1,5 @@
-// The messages with which replicas elect the primary of a partition (node/coordinator/election.h),
-// and with which it gets an epoch (node/coordinator/epochs.h).
+// The messages with which replicas elect the primary of a partition (node/primary/election.h),
+// and with which it gets an epoch (node/primary/epochs.h).
 #pragma once
 
 #include <cstdint>
@@ -81,7 +81,7 @@ struct Promise {
 };
 
 // The primary asks whether the partition's owner could take over
-// (node/coordinator/primary_balancer.h).
+// (node/primary/primary_balancer.h).
 struct Offer {
   std::uint64_t round = 0;
   std::uint64_t reached = 0;  // A bit for each replica that the sender reaches.

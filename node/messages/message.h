@@ -102,7 +102,7 @@ struct Ack {
   std::vector<Lost> lost{};
   bool is_repeated = false;  // the dots had come before, or not as deltas: what lost is not named
   std::vector<Overwrite> overwrites{};
-  Epoch promised = 0;  // The sender's highest promise (node/coordinator/promises.h).
+  Epoch promised = 0;  // The sender's highest promise (node/primary/promises.h).
   bool operator==(const Ack&) const = default;
 };
 
@@ -312,7 +312,7 @@ struct Probe {
   bool lost_data = false;              // and its node had data that it had to put aside
   bool knows_provisional_ends = true;  // node/keyspace/deletes/lazy_deletes.h
   bool takes_groups = false;
-  // From a region's gateway to its other replicas (node/replication/far_repair.cc).
+  // From a region's gateway to its other replicas (node/replication/regions/far_repair.cc).
   bool is_fetching = false;             // from another region: the receiver need not
   std::vector<std::int64_t> lags_ms{};  // of each region, as in Ring::regions(); -1: not known
   bool operator==(const Probe&) const = default;
@@ -331,7 +331,7 @@ struct Statement {
   bool operator==(const Statement&) const = default;
 };
 
-// Names one page of a snapshot (node/replication/snapshot_sender.h).
+// Names one page of a snapshot (node/replication/atomic/snapshot_sender.h).
 struct SnapshotPage {
   // Chosen by the snapshot's holder. In a request, 0 asks for a new snapshot.
   std::uint64_t id = 0;
@@ -353,7 +353,7 @@ struct SyncRequest {
   std::uint32_t extra_pages = 0;  // `full`: the page may be larger by so many usual ones
   // Such a request has no `durable`, and has `applied` only if it asks for a new snapshot.
   std::optional<SnapshotPage> snapshot{};
-  bool is_incomplete = false;  // See Replica::is_incomplete().
+  bool is_incomplete = false;  // See TransactionalKeys::is_incomplete().
   // A new snapshot is to include these objects, even if they are absent.
   std::vector<std::string> keys{};
   bool operator==(const SyncRequest&) const = default;
@@ -382,7 +382,7 @@ struct SyncPage {
   bool is_refused = false;      // The sender cannot share its state now, or has lost the snapshot.
   // Replica::stable(), in every page of a full transfer. A full snapshot has it in its first page.
   Clock stable{};
-  Clock skipped{};  // See Replica::skipped().
+  Clock skipped{};  // See TransactionalKeys::skipped().
   bool operator==(const SyncPage&) const = default;
 };
 
@@ -619,7 +619,7 @@ struct StrictReply {
   bool operator==(const StrictReply&) const = default;
 };
 
-// A replica's state in the protocol of node/coordinator/failover/replica_timeline.h.
+// A replica's state in the protocol of node/primary/failover/replica_timeline.h.
 struct TimelineStatus {
   // A replica on a low disk refuses most writes. An incomplete or corrupt one has no whole state.
   enum class Health : std::uint8_t { kFit = 1, kLowOnDisk = 2, kIncomplete = 3 };

@@ -19,8 +19,9 @@ kv_library(kv_redis_executor
                 executor/routing/placement.cc executor/runner/atomic_command.cc executor/runner/key_runner.cc executor/routing/replica_reads.cc executor/replicate.cc
                 executor/replies.cc executor/reply_pacing.cc executor/runner/runner.cc executor/scheduler.cc executor/size_limiter.cc
                 executor/runner/steps.cc executor/strict_commands.cc executor/time_debts.cc executor/traits.cc
-           DEPS kv_coordinator kv_redis kv_strict)
-kv_test(executor_test SRCS executor/executor_test.cc executor/key_locks_test.cc executor/routing/pieces_test.cc DEPS kv_redis_executor)
+                pubsub/peer_pubsub.cc pubsub/publish_queue.cc removals.cc
+           DEPS kv_primary kv_redis kv_strict)
+kv_test(executor_test SRCS executor/executor_test.cc executor/key_locks_test.cc executor/routing/pieces_test.cc pubsub/peer_pubsub_test.cc DEPS kv_redis_executor)
 kv_test(redis_test SRCS strings/bitmaps_test.cc strings/text_test.cc table/command_table_test.cc table/commands_test.cc costs_test.cc eviction/size_ranges_test.cc database/flush_test.cc sorted_sets/geo_test.cc glob_test.cc strings/hyperloglogs_test.cc interleavings_test.cc database/key_counts_test.cc key_events_test.cc database/key_listing_test.cc large_keys_test.cc lists/lists_test.cc key/key_test.cc key/names_test.cc generic/sort_test.cc generic/times_test.cc sorted_sets/sorted_sets_test.cc
         TIMEOUT 150 DEPS kv_redis)
 kv_test(stored_indexes_test SRCS stored_indexes_test.cc TIMEOUT 150 DEPS kv_redis)

@@ -117,8 +117,8 @@ absl::Status answer_from_log(const Replica& replica, const storage::View& view,
     const auto visit = [&](Dot dot, const storage::LogEntry& entry) {
       // A large value that was overwritten many times must not take a staged page for each write.
       const bool is_full =
-          bytes >= limits.bytes &&
-          !(replica.has_transactional_keys() && by_key.contains(std::string(entry.storage_key)));
+          bytes >= limits.bytes && !(replica.transactional().are_present() &&
+                                     by_key.contains(std::string(entry.storage_key)));
       page.more = is_full || dots >= limits.dots;
       if (KV_PLANTED(kPagesUncut)) page.more = false;
       if (page.more) KV_MARK(kPageCut);
@@ -182,8 +182,9 @@ absl::Status answer_full(const Replica& replica, const storage::View& view,
 void restore_contexts(const Replica& replica, const storage::Installation& installation,
                       std::vector<Item>& items) {
   for (Item& item : items)
-    if (replica.is_paused(item.key) && !(installation.before.covers(item.dots) &&
-                                         installation.before.covers(dots_of(item.object))))
+    if (replica.transactional().is_paused(item.key) &&
+        !(installation.before.covers(item.dots) &&
+          installation.before.covers(dots_of(item.object))))
       item.object.context.join(installation.clock);
 }
 
@@ -243,7 +244,7 @@ absl::StatusOr<SyncPage> answer_sync(const Replica& replica, const storage::View
   if (!status.ok()) return status;
   if (const auto& installation = replica.state().installation; installation.has_value())
     restore_contexts(replica, *installation, page.items);
-  if (!page.items.empty() || page.full) page.skipped = replica.skipped();
+  if (!page.items.empty() || page.full) page.skipped = replica.transactional().skipped();
   return page;
 }
 

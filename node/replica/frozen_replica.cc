@@ -1,6 +1,7 @@
 #include "node/replica/frozen_replica.h"
 
 #include <string>
+#include <vector>
 
 #include "node/storage/keys.h"
 
@@ -8,9 +9,11 @@ namespace kv {
 
 FrozenReplica::FrozenReplica(const Replica& replica, const storage::Engine& engine,
                              const storage::WriteBatch& batch)
-    : stored_(engine.snapshot()), replica_(replica.partition(), replica.state(), {}) {
-  replica_.use_format(1, replica.voted_format());
-  replica_.requests() = replica.requests();  // Both share the filters.
+    : stored_(engine.snapshot()),
+      replica_(std::make_unique<Replica>(replica.partition(), replica.state(),
+                                         std::vector<NodeIndex>{})) {
+  replica_->use_format(1, replica.voted_format());
+  replica_->requests() = replica.requests();  // Both share the filters.
   const std::string prefix = storage::partition_prefix(replica.partition());
   for (const auto& [key, change] : batch.changes()) {
     const auto& [family, name] = key;

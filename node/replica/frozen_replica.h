@@ -21,14 +21,14 @@ class FrozenReplica {
                 const storage::WriteBatch& batch);
 
   // The copy has no owner and no peers.
-  Replica& replica() { return replica_; }
-  const Replica& replica() const { return replica_; }
+  Replica& replica() { return *replica_; }
+  const Replica& replica() const { return *replica_; }
   storage::View view() const { return {*stored_, uncommitted_}; }
 
  private:
   std::unique_ptr<const storage::Readable> stored_;
   storage::WriteBatch uncommitted_;
-  Replica replica_;
+  std::unique_ptr<Replica> replica_;  // A replica cannot be moved, but this object can.
 };
 
 }  // namespace kv

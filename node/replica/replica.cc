@@ -97,6 +97,13 @@ Hlc latest_seen(const Object& object, const KeyWrite& write, Hlc floor) {
   return seen;
 }
 
+// Returns when a write with a TTL or an expiry time expires.
+WallMs expiry_of(const KeyWrite& write, const Transaction& tx) {
+  const std::int64_t at = write.expires_ms != 0 ? std::max(write.expires_ms, tx.expired_by().ms + 1)
+                                                : tx.latest().ms + write.ttl_ms;
+  return WallMs{std::clamp<std::int64_t>(at, kResetTime.ms + 1, kMaxExpiresMs)};
+}
+
 // Returns the record of an attempt that is the key's latest write at this replica.
 storage::RequestRecord record_of_latest(const RequestId& id, Dot dot, Hlc hlc,
                                         const Attempt& attempt) {
@@ -264,16 +271,23 @@ Replica::Replica(Partition partition, storage::ReplicaState state,
     : partition_(partition),
       events_(events),
       state_(std::move(state)),
+      dirty_(partition, events),
       durable_(state_.clock),
       log_(partition),
       due_(storage::due_prefix(partition)),
       contexts_(partition),
       requests_(partition, state_.requests),
       conflicts_(partition),
+      transactional_(state_, peers_, dirty_),
       object_key_(storage::partition_prefix(partition)) {
   if (state_.live_keys == 0 && state_.markers == 0) state_.perishables = 0;
   for (const NodeIndex other : others) peers_[other];
   if (state_.rebuilding) awaited_peers_.insert(others.begin(), others.end());
+}
+
+void Replica::set_owner(ReplicaOwner* owner) {
+  owner_ = owner;
+  transactional_.set_owner(voted_format_ >= kOrderFormat ? owner : nullptr);
 }
 
 // ---- Reads --------------------------------------------------------------------------------------
@@ -349,7 +363,8 @@ CopyHint Replica::commit(Transaction& tx, const ObjectChange& change) {
   // Neither the old nor the new object of a copy has a context or a perishable version.
   const bool is_copy = change.cause == ChangeCause::kCopy;
   if (!is_copy) reindex(tx.batch, change.key, *change.before, *change.after);
-  if (!state_.is_transactional && is_transactional(change.key)) mark_transactional();
+  if (!transactional_.are_present() && transactional_.contains(change.key))
+    transactional_.mark_present();
   if (events_ != nullptr) {
     const Object without_siblings;  // A copy leaves at most one version.
     events_->full_keys.on_change(partition_, change.key,
@@ -437,10 +452,8 @@ void Replica::log_processed(storage::WriteBatch& batch, const std::string& key, 
                             std::span<const storage::RequestRecord> requests) {
   if (fresh.empty()) return;
   mark_dirty();
-  if (is_transactional(key)) {
-    has_transactional_use_ = true;
-    for (const Clock::Run& run : fresh.runs()) predecessors_.add({run.actor, run.last});
-  }
+  if (transactional_.contains(key))
+    for (const Clock::Run& run : fresh.runs()) transactional_.on_processed({run.actor, run.last});
   if (peers_.empty()) {
     state_.pruned.join(fresh);  // nobody will ever ask for them
     return;
@@ -459,117 +472,141 @@ void Replica::log_processed(storage::WriteBatch& batch, const std::string& key, 
 
 absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite write,
                                      const ObservedKey* observed) {
-  if (is_paused(write.key)) return paused_error();
-  Delta delta;
-  delta.key = std::move(write.key);
-  const std::string& key = delta.key;
-  const std::optional<Token>& token = write.token;
-  const WallMs wall = tx.wall;
-  const WallMs expired_by = tx.expired_by();
-  const auto object = read(tx.view, key);
-  if (!object.ok()) return object.status();
+  if (transactional_.is_paused(write.key)) return paused_error();
+  const auto stored = read(tx.view, write.key);
+  if (!stored.ok()) return stored.status();
   absl::Status ready = conflicts_.ready(tx.view);
   if (ready.ok() && write.request.has_value()) ready = requests_.ready(tx.view);
   if (!ready.ok()) return record_if_corrupt(ready);
-  const Object& current = observed != nullptr ? observed->object : *object;
-  const bool has_expired =
-      std::any_of(current.versions.begin(), current.versions.end(),
-                  [&](const Version& each) { return is_expired(each, expired_by); });
+
+  auto decision = decide(tx, write, *stored, observed);
+  if (!decision.ok()) return decision.status();
+  Delta delta = make_version(tx, hlc, write, *stored, *decision);
+  store(tx, write, *stored, observed, decision->amount, delta);
+  return delta;
+}
+
+absl::StatusOr<Replica::Decision> Replica::decide(const Transaction& tx, KeyWrite& write,
+                                                  const Object& stored,
+                                                  const ObservedKey* observed) {
+  // The client sees neither expired versions nor those that the owner spares.
+  const Object& current = observed != nullptr ? observed->object : stored;
+  const WallMs expired_by = tx.expired_by();
+  const auto has_expired = [&](const Version& each) { return is_expired(each, expired_by); };
   const WriteRules rules =
-      owner_ != nullptr ? owner_->rules_for(key, write, *object) : WriteRules{};
+      owner_ != nullptr ? owner_->rules_for(write.key, write, stored) : WriteRules{};
   const Clock& spared = rules.spared;
-  const bool is_part = has_expired || !spared.empty();
+  const bool is_part = std::ranges::any_of(current.versions, has_expired) || !spared.empty();
   Object part = is_part ? unexpired(current, expired_by) : Object{};
   std::erase_if(part.versions, [&](const Version& each) { return spared.contains(each.dot); });
   const Object& seen_by_client = is_part ? part : current;
-  const Policy& policy = storage::policy_of(key);
+
+  const Policy& policy = storage::policy_of(write.key);
   const bool is_for_policy = write.condition == Condition::kAbsent && policy.first_wins();
-  const absl::Status met =
-      is_for_policy ? absl::OkStatus() : check_condition(seen_by_client, write.condition, token);
+  const absl::Status met = is_for_policy
+                               ? absl::OkStatus()
+                               : check_condition(seen_by_client, write.condition, write.token);
   if (!met.ok()) return met;
+
   Dot dot = next_dot();
   KV_CHECK(!state_.clock.contains(dot),
            "an actor's own dots have no holes, and none is issued twice");
   if (KV_PLANTED(kCounterRestarts)) dot.counter = durable_.base(state_.actor) + 1;
-
-  // A new actor may not know the peers' floors, but those are not ahead of the peers' wall clocks.
-  const Hlc floor =
-      awaited_peers_.empty() ? state_.floor : std::max(state_.floor, hlc.latest_elsewhere(wall));
-  const Hlc seen = latest_seen(*object, write, floor);
-  RequestOfWrite requests;
-  if (write.request.has_value()) {
-    delta.attempt = write.attempt;
-    if (delta.attempt.has_checked_order())
-      delta.attempt.follows = std::max(seen, write.attempt.follows);
-    requests.push_back(record_of_latest(*write.request, dot, {}, delta.attempt));
-    requests.back().amount = amount_of(policy, write.value);
-  }
+  const std::int64_t amount = write.request.has_value() ? amount_of(policy, write.value) : 0;
   auto change = policy.admit(seen_by_client, dot, std::move(write.value),
-                             token.has_value() ? &token->context : nullptr,
+                             write.token.has_value() ? &write.token->context : nullptr,
                              write.is_restored ? kRestoredSiblingLimits : SiblingLimits{});
   if (absl::IsFailedPrecondition(change.status()) && events_ != nullptr)
-    events_->full_keys.on_rejected_put(partition_, key, seen_by_client);
+    events_->full_keys.on_rejected_put(partition_, write.key, seen_by_client);
   if (!change.ok()) return change.status();
   if (rules.omits_reset) change = Change{{}, std::move(change->context)};
+
+  // The write also supersedes what other replicas know to be replaced, and the expired versions.
   if (observed != nullptr) change->context.join(observed->superseded);
-  delta.context = spared.empty() ? std::move(change->context) : change->context.minus(spared);
+  if (!spared.empty()) change->context = change->context.minus(spared);
   for (const Version& version : current.versions)
-    if (is_expired(version, expired_by)) delta.context.add(version.dot);
-  delta.context.add(dot);
-  delta.version = {dot, hlc.tick(wall, seen), std::move(change->value), change->expires};
+    if (has_expired(version)) change->context.add(version.dot);
+  return Decision{dot, *std::move(change), amount};
+}
+
+Delta Replica::make_version(const Transaction& tx, HlcClock& hlc, KeyWrite& write,
+                            const Object& stored, Decision& decision) const {
+  // A new actor may not know the peers' floors, but those are not ahead of the peers' wall clocks.
+  const Hlc floor =
+      awaited_peers_.empty() ? state_.floor : std::max(state_.floor, hlc.latest_elsewhere(tx.wall));
+  const Hlc seen = latest_seen(stored, write, floor);
+  Change& change = decision.change;
+  Delta delta;
+  delta.key = std::move(write.key);
+  delta.context = std::move(change.context);
+  delta.context.add(decision.dot);
+  delta.version = {decision.dot, hlc.tick(tx.wall, seen), std::move(change.value), change.expires};
   delta.version.until = write.until;
   delta.version.ttl_origin = write.ttl_origin;
   delta.version.preference = write.preference;
-  delta.request = write.request;
-  if (write.expires_ms != 0 || write.ttl_ms > 0) {
-    const std::int64_t at = write.expires_ms != 0 ? std::max(write.expires_ms, expired_by.ms + 1)
-                                                  : tx.latest().ms + write.ttl_ms;
-    delta.version.expires = WallMs{std::clamp<std::int64_t>(at, kResetTime.ms + 1, kMaxExpiresMs)};
+  if (write.expires_ms != 0 || write.ttl_ms > 0) delta.version.expires = expiry_of(write, tx);
+  if (write.request.has_value()) {
+    delta.request = write.request;
+    delta.attempt = write.attempt;
+    if (delta.attempt.has_checked_order())
+      delta.attempt.follows = std::max(seen, write.attempt.follows);
   }
-
   KV_ISSUED(delta);
+  return delta;
+}
+
+void Replica::store(Transaction& tx, const KeyWrite& write, const Object& stored,
+                    const ObservedKey* observed, std::int64_t amount, Delta& delta) {
+  const std::string& key = delta.key;
+  const Dot dot = delta.version.dot;
+  const Policy& policy = storage::policy_of(key);
+  // A replica in the same state may copy the write without reading. Earlier releases would copy it
+  // without recording its request id.
   std::optional<std::uint64_t> copy_state;
-  // Earlier releases would copy the write without recording its request id.
   const bool may_be_copied = !delta.request.has_value() || voted_format_ >= kRequestsFormat;
-  if (!peers_.empty() && may_be_copied && is_plain_overwrite(delta, policy, *object, state_.clock))
+  if (!peers_.empty() && may_be_copied && is_plain_overwrite(delta, policy, stored, state_.clock))
     copy_state = state_digest(key, policy);
-  journal_unseen(conflicts_, owner_, tx, delta, object->versions, observed, write.expired_before);
+  journal_unseen(conflicts_, owner_, tx, delta, stored.versions, observed, write.expired_before);
   if (KV_PLANTED(kForgetsSuperseded) && peers_.empty())
-    for (const Version& old : object->versions)
+    for (const Version& old : stored.versions)
       if (old.dot.actor != state_.actor)
         state_.clock = state_.clock.minus(Clock{old.dot}.intersect(delta.context));
-  Object after{std::move(spare_versions_), object->context, object->voted};
+
+  // The versions that the write has not seen are concurrent with it. The policy decides among them.
+  Object after{std::move(spare_versions_), stored.context, stored.voted};
   after.context.join(delta.context);
-  for (const Version& version : object->versions)
+  for (const Version& version : stored.versions)
     if (!delta.context.contains(version.dot)) after.versions.push_back(version);
   if (leaves_version(policy, delta.version)) after.versions.push_back(delta.version);
   sort_by_dot(after.versions);
   resolve_and_journal(conflicts_, tx, key, after.versions);
-  if (is_transactional(key)) {
-    delta.predecessors = predecessors_.take(state_.clock);
-    rollback_.reset();
+
+  RequestOfWrite requests;
+  if (delta.request.has_value()) {
+    requests.push_back(record_of_latest(*delta.request, dot, delta.version.hlc, delta.attempt));
+    requests.back().amount = amount;
   }
+  if (transactional_.contains(key)) delta.predecessors = transactional_.begin_local_write();
   mark_processed(tx.batch, key, Clock{dot}, perishables_of(after), requests);
-  const CopyHint hint = encode_and_commit(tx, ChangeCause::kWrite, key, *object, after);
+  const CopyHint hint = encode_and_commit(tx, ChangeCause::kWrite, key, stored, after);
   after.versions.clear();
   spare_versions_ = std::move(after.versions);
+  if (KV_PLANTED(kRequestUnrecorded)) requests.clear();
+  add_requests(tx, requests);
+  tx.batch.announce(object_key(key), Clock{dot});
 
   delta.replaced_time = hint.replaced_time;
   if (copy_state.has_value() && hint.allows_copy) {
     delta.state = *copy_state;
-    delta.replaces = object->versions.empty() ? Replaces::kNothing : Replaces::kValue;
+    delta.replaces = stored.versions.empty() ? Replaces::kNothing : Replaces::kValue;
   }
-  for (storage::RequestRecord& record : requests) record.hlc = delta.version.hlc;
-  if (KV_PLANTED(kRequestUnrecorded)) requests.clear();
-  add_requests(tx, requests);
-  tx.batch.announce(object_key(key), Clock{dot});
-  return delta;
 }
 
 absl::Status Replica::clean_up(Transaction& tx, HlcClock& hlc, KeyWrite change) {
   auto delta = write(tx, hlc, std::move(change));
   if (!delta.ok()) return delta.status();
-  if (delta->predecessors.has_value() && !peers_.empty()) clean_ups_.push_back(*std::move(delta));
+  if (delta->predecessors.has_value() && !peers_.empty())
+    transactional_.add_clean_up(*std::move(delta));
   return absl::OkStatus();
 }
 
@@ -616,7 +653,7 @@ std::optional<std::uint64_t> Replica::state_digest(std::string_view key,
                                                    const Policy& policy) const {
   bool is_ahead = contexts_.may_be_ahead();
   if (KV_PLANTED(kCopiedWhileAhead)) is_ahead = false;
-  if (is_ahead || !is_in_sync() || is_installing()) return std::nullopt;
+  if (is_ahead || !is_in_sync() || transactional_.is_installing()) return std::nullopt;
   std::uint64_t clock = state_.clock.digest();
   if (KV_PLANTED(kCopiedOutOfStep)) clock = 0;
   bool may_perish = owner_ == nullptr || owner_->may_hold_garbage(key, policy);
@@ -645,10 +682,7 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   KV_MARK(kWriteCopied);
   mark_dirty();
   state_.clock.add(plain.dot);
-  if (is_transactional(write.key)) {
-    has_transactional_use_ = true;
-    predecessors_.add(plain.dot);
-  }
+  if (transactional_.contains(write.key)) transactional_.on_processed(plain.dot);
   storage::LogEntry entry{false, write.key};
   if (write.request.has_value()) {
     KV_MARK(kRequestCopied);
@@ -670,7 +704,7 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
 }
 
 absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers& transfers) {
-  if (is_paused(delta.key)) return paused_error();
+  if (transactional_.is_paused(delta.key)) return paused_error();
   absl::Status ready = conflicts_.ready(tx.view);
   if (ready.ok()) ready = conflicts_.take_back_seen(tx, delta);
   if (!ready.ok()) return record_if_corrupt(ready);
@@ -691,7 +725,8 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
   if (delta.request.has_value())
     requests.push_back(
         record_of_latest(*delta.request, delta.version.dot, delta.version.hlc, delta.attempt));
-  if (*is_new && !is_known && transfers.empty() && !is_installing() && has_seen_all(delta, *mine)) {
+  if (*is_new && !is_known && transfers.empty() && !transactional_.is_installing() &&
+      has_seen_all(delta, *mine)) {
     Object object{{delta.version}, delta.context};
     mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object), requests);
     add_requests(tx, requests);
@@ -724,13 +759,15 @@ bool Replica::has_inherited_effect(const storage::View& view, const Delta& delta
   };
   const bool is_transferred = std::ranges::any_of(transfers, reflects_it);
   if (!is_transferred && !inherited_.contains(dot)) return false;
-  if (!storage::policy_of(delta.key).latest_wins() || is_transactional(delta.key)) return false;
+  if (!storage::policy_of(delta.key).latest_wins() || transactional_.contains(delta.key))
+    return false;
   const auto object = read(view, delta.key);
   return is_transferred || (object.ok() && object->context.contains(dot));
 }
 
 absl::Status Replica::apply(Transaction& tx, const Repair& repair, const Transfers& transfers) {
-  if (is_transactional(repair.key)) return absl::OkStatus();  // It would be a part of a command.
+  if (transactional_.contains(repair.key))
+    return absl::OkStatus();  // It would be a part of a command.
   const Dot dot = repair.version.dot;
   bool is_known = state_.clock.contains(dot);
   if (KV_PLANTED(kRepairOverwrites)) is_known = false;
@@ -803,7 +840,7 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
 void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_clock,
                         const Clock& known, const Transfers& transfers, const Object& before,
                         const IncomingRequests& requests) {
-  if (is_paused(item.key) && state_.installation.value().rolled_back.has_value())
+  if (transactional_.is_paused(item.key) && state_.installation.value().rolled_back.has_value())
     return replace_item(tx, item, known, before);
   if (KV_PLANTED(kPagedMarkerIgnored) && !their_clock.empty() && !markers_of(item.object).empty()) {
     state_.floor = std::max(state_.floor, greatest_hlc(item.object));
@@ -869,7 +906,7 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
 
 absl::Status Replica::apply_page(Transaction& tx, const SyncPage& page, const Transfers& transfers,
                                  std::size_t max_clock_runs) {
-  KV_CHECK(!is_installing(), "other pages wait until an installation has ended");
+  KV_CHECK(!transactional_.is_installing(), "other pages wait until an installation has ended");
   // Before format 3, deletes of transactional keys go by the clock, so it must name their versions.
   const auto is_owned = [this](const Item& item) {
     return owner_ != nullptr && owner_->is_transactional(item.key);
@@ -884,11 +921,7 @@ absl::Status Replica::apply_page(Transaction& tx, const SyncPage& page, const Tr
 }
 
 absl::Status Replica::apply_metadata(Transaction& tx, const SyncPage& page) {
-  if (!page.skipped.empty()) {
-    state_.skipped.join(page.skipped);
-    clock_after_skip_.reset();
-    mark_dirty();
-  }
+  transactional_.inherit_skipped(page.skipped);
   const absl::Status status = record_if_corrupt(requests_.add_missing(tx, page.requests));
   update_request_count();
   if (!status.ok()) return status;
@@ -922,51 +955,11 @@ void Replica::finish_full_transfer(const Clock& theirs, const Clock& stable) {
   if (KV_PLANTED(kClockReplaced)) state_.clock = theirs;
   state_.pruned.join(fresh);
   state_.cut.join(fresh.minus(stable));
-  predecessors_.reset();
+  transactional_.on_unknown_dots();
   mark_dirty();
 }
 
 // ---- Atomic repair ------------------------------------------------------------------------------
-
-void Replica::mark_transactional() {
-  has_transactional_use_ = true;
-  if (!std::exchange(state_.is_transactional, true)) mark_dirty();
-}
-
-void Replica::unmark_transactional() {
-  if (std::exchange(state_.is_transactional, false)) mark_dirty();
-}
-
-void Replica::set_skipped(Clock dots) {
-  if (!state_.skipped.covers(dots)) clock_after_skip_.reset();
-  state_.skipped = std::move(dots);
-  mark_dirty();
-}
-
-// What is known of a peer may be older than the skipped writes, unless it includes their successors.
-void Replica::forget_lost_predecessors() {
-  if (!is_incomplete()) return;
-  if (!clock_after_skip_.has_value()) clock_after_skip_ = state_.clock;
-  Clock held;
-  for (const auto& [peer, known] : peers_) {
-    if (!known.applied.covers(*clock_after_skip_)) return;
-    held.join(known.applied);
-  }
-  if (!held.covers(state_.skipped)) set_skipped(state_.skipped.intersect(held));
-}
-
-void Replica::begin_installation(storage::Installation installation) {
-  KV_CHECK(!is_installing(), "one snapshot is installed at a time");
-  installation.before = state_.clock;
-  if (rollback_.has_value()) {
-    KV_ROLLED_BACK(rollback_->dots);
-    installation.rolled_back = std::move(rollback_->dots);
-    rollback_.reset();
-    has_rolled_back_ = true;
-  }
-  state_.installation = std::move(installation);
-  mark_dirty();
-}
 
 absl::Status Replica::install(Transaction& tx, SyncPage page, std::size_t max_bytes) {
   storage::Installation& installation = state_.installation.value();
@@ -1028,9 +1021,8 @@ void Replica::keep_perishables(storage::WriteBatch& batch, std::string_view key,
 
 // Pages from the dot log have named all dots, so only a full transfer leaves any to add.
 void Replica::end_installation() {
-  const storage::Installation ended = std::exchange(state_.installation, std::nullopt).value();
+  const storage::Installation ended = transactional_.end_installation();
   finish_full_transfer(ended.clock, ended.stable);
-  predecessors_.reset();
   if (ended.rolled_back.has_value() && owner_ != nullptr) owner_->on_rolled_back();
 }
 
@@ -1232,10 +1224,7 @@ void Replica::discard(storage::WriteBatch& batch, Rng& rng) {
   requests_.reset();
   conflicts_.clear();
   corrected_ = false;
-  predecessors_.reset();
-  clean_ups_.clear();
-  rollback_.reset();
-  clock_after_skip_.reset();
+  transactional_.on_discard();
   corruption_.clear();
   for (auto& [peer, clock] : peers_) {
     clock.stated.reset();
@@ -1268,18 +1257,14 @@ void Replica::use_format(std::uint32_t directory_format, std::uint32_t voted) {
   if (directory_format >= 2) log_.allow_groups();
   if (voted >= kRequestsFormat) requests_.allow_generations();
   voted_format_ = voted;
-  orders_commands_ = voted >= kOrderFormat;
+  set_owner(owner_);  // The vote may have made its keys transactional.
   expects_format_vote_ = voted < directory_format;
-}
-
-void Replica::mark_dirty() {
-  if (!std::exchange(is_dirty_, true) && events_ != nullptr) events_->changed.push_back(partition_);
 }
 
 bool Replica::flush(storage::WriteBatch& batch) {
   log_.flush(batch);
   if (owner_ != nullptr) owner_->flush(batch);
-  if (!std::exchange(is_dirty_, false)) return false;
+  if (!dirty_.take()) return false;
   if (!state_.skipped.empty()) state_.skipped = state_.skipped.minus(state_.clock);
   std::string record = storage::encode_replica(state_);
   if (KV_PLANTED(kRecordForgetsSome) && state_.clock.count() % 64 == 63) {

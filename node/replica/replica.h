@@ -33,15 +33,16 @@
 #include "node/messages/message.h"
 #include "node/replica/conflicts.h"
 #include "node/replica/context_index.h"
+#include "node/replica/dirty_mark.h"
 #include "node/replica/dot_log.h"
 #include "node/replica/due_index.h"
 #include "node/replica/duplicates.h"
 #include "node/replica/peer_clock.h"
-#include "node/replica/predecessors.h"
 #include "node/replica/replica_events.h"
 #include "node/replica/replica_owner.h"
 #include "node/replica/requests/request_index.h"
 #include "node/replica/step.h"
+#include "node/replica/transactional_keys.h"
 #include "node/resolution/policy.h"
 #include "node/storage/keys.h"
 #include "node/storage/plain_record.h"
@@ -58,16 +59,6 @@ struct Transfer {
 };
 using Transfers = std::vector<Transfer>;
 
-// Asks anti-entropy to undo local writes, by replacing transactional objects with those of a peer.
-struct Rollback {
-  NodeIndex source;
-  Clock dots{};                     // The writes to undo. Their dots stay in the clock and the log.
-  Clock source_has{};               // The source's snapshot must cover these dots.
-  std::vector<std::string> keys{};  // The keys that the writes changed.
-  bool is_full = false;             // The keys are too many to name, so all objects are replaced.
-  bool operator==(const Rollback&) const = default;
-};
-
 class Replica {
  public:
   // `state` is the recovered replica record, or a new one. `others` are the partition's other
@@ -76,7 +67,7 @@ class Replica {
           ReplicaEvents* events = nullptr);
 
   // Sets the owner, which observes all changes from now on. Null removes it.
-  void set_owner(ReplicaOwner* owner) { owner_ = owner; }
+  void set_owner(ReplicaOwner* owner);
   ReplicaOwner* owner() const { return owner_; }
   ReplicaEvents* events() const { return events_; }
 
@@ -134,9 +125,8 @@ class Replica {
                               const ObservedKey* observed = nullptr);
 
   // Like write(), for garbage collection. Writes of transactional keys must be pushed, so their
-  // deltas are kept until take_clean_ups().
+  // deltas are kept until TransactionalKeys::take_clean_ups().
   absl::Status clean_up(Transaction& tx, HlcClock& hlc, KeyWrite change);
-  std::vector<Delta> take_clean_ups() { return std::exchange(clean_ups_, {}); }
 
   // Joins another replica's write, unless its dot has been processed. `transfers` are the partition's
   // incoming full transfers.
@@ -202,52 +192,14 @@ class Replica {
 
   // ---- Transactional keys and atomic repair ---------------------------------------------------------
 
-  // True if the key must change only by whole commands, in causal order. The owner says which keys
-  // do. None does until the cluster has voted for format 3.
-  bool is_transactional(std::string_view key) const {
-    return orders_commands_ && owner_ != nullptr && owner_->is_transactional(key);
-  }
-  // True if the partition holds such keys, or did so recently. It is then repaired in one page or from a snapshot.
-  bool has_transactional_keys() const { return state_.is_transactional; }
-  void mark_transactional();
-  // Returns to repair page by page. Preconditions: the replica stores no transactional key and no
-  // staged page, and all writes of such keys are stable.
-  void unmark_transactional();
-  // Returns whether such a key was written, or mark_transactional() was called, since the last call.
-  bool take_transactional_use() { return std::exchange(has_transactional_use_, false); }
+  // Returns the state of the keys that change only by whole commands, as those of Redis do.
+  const TransactionalKeys& transactional() const { return transactional_; }
+  TransactionalKeys& transactional() { return transactional_; }
 
-  // Starts to join a peer's snapshot, all of whose pages are staged on disk. The progress is
-  // part of the replica record, so the installation resumes after a crash.
-  void begin_installation(storage::Installation installation);
   // Joins the installation's next page, and ends the installation after the last one. A page of a full
   // transfer takes several calls if more than `max_bytes` of local objects lie in its range. The
   // caller may split any other page, and sets `is_part` in all parts but the last.
   absl::Status install(Transaction& tx, SyncPage page, std::size_t max_bytes);
-  // During an installation the transactional keys show parts of commands, so they are *paused*: they
-  // must not be read, and write() and apply() return UNAVAILABLE. Other keys are served as usual.
-  bool is_installing() const { return state_.installation.has_value(); }
-  bool is_paused(std::string_view key) const { return is_installing() && is_transactional(key); }
-
-  // True while the pages of a snapshot keep arriving from a peer of this region.
-  bool is_staging_nearby() const { return is_staging_nearby_; }
-  void set_staging_nearby(bool is_staging) { is_staging_nearby_ = is_staging; }
-
-  // While a rollback is pending, the replica takes no other repair. It is cleared when its
-  // installation begins, and cancelled by a local write of a transactional key. It is not stored.
-  const std::optional<Rollback>& rollback() const { return rollback_; }
-  void set_rollback(std::optional<Rollback> rollback) { rollback_ = std::move(rollback); }
-  // Returns whether the installation of a rollback has begun since the last call.
-  bool take_rolled_back() { return std::exchange(has_rolled_back_, false); }
-
-  // On a low disk, deletes are applied without their predecessors. skipped() returns those, and the
-  // replica is *incomplete* until its clock covers them.
-  const Clock& skipped() const { return state_.skipped; }
-  void set_skipped(Clock dots);
-  // Drops the skipped dots that no replica has any more. Call it periodically.
-  void forget_lost_predecessors();
-  bool is_incomplete() const {
-    return !state_.skipped.empty() && !state_.clock.covers(state_.skipped);
-  }
 
   // ---- Logs and indexes, which garbage collection trims ---------------------------------------------
 
@@ -342,7 +294,7 @@ class Replica {
   // it has. Must be called before the batch is committed.
   bool flush(storage::WriteBatch& batch);
   // Asks the shard for a flush(), and makes that write the replica record.
-  void mark_dirty();
+  void mark_dirty() { dirty_.set(); }
 
   // Allows the replica to store records in the directory's format, and to send peers records in the
   // format that the cluster has voted for.
@@ -353,6 +305,22 @@ class Replica {
   bool expects_format_vote() const { return expects_format_vote_; }
 
  private:
+  // What a write's condition and policy have allowed.
+  struct Decision {
+    Dot dot;
+    Change change;        // Its context has all that the write supersedes.
+    std::int64_t amount;  // What the write adds to a counter, or 0.
+  };
+  // The three steps of write(). `stored` is the key's object here. decide() takes the value out of
+  // `write`, and make_version() the key. Only store() changes the replica. It adds to `delta` what the
+  // other replicas need in order to apply or copy it.
+  absl::StatusOr<Decision> decide(const Transaction& tx, KeyWrite& write, const Object& stored,
+                                  const ObservedKey* observed);
+  Delta make_version(const Transaction& tx, HlcClock& hlc, KeyWrite& write, const Object& stored,
+                     Decision& decision) const;
+  void store(Transaction& tx, const KeyWrite& write, const Object& stored,
+             const ObservedKey* observed, std::int64_t amount, Delta& delta);
+
   // The only function that changes an object. It updates the counts and indexes, notifies the
   // observer, and puts the record into the batch. Returns the observer's hint.
   // Only erase_partition(), which drops all objects at once, bypasses it.
@@ -388,7 +356,9 @@ class Replica {
                  const IncomingRequests& requests);
   // True if the item belongs to an installation, and nothing can see its key before that ends. Its
   // object then needs no context, and the dots of its versions need not enter the clock yet.
-  bool is_hidden(const Item& item) const { return item.requests.empty() && is_paused(item.key); }
+  bool is_hidden(const Item& item) const {
+    return item.requests.empty() && transactional_.is_paused(item.key);
+  }
   // The log will never name the hidden versions of a full transfer. This gives the perishable ones
   // among them the entries by which garbage collection finds them, as if the log had been cut.
   void keep_perishables(storage::WriteBatch& batch, std::string_view key, const Object& object);
@@ -422,20 +392,12 @@ class Replica {
   ReplicaOwner* owner_ = nullptr;
 
   storage::ReplicaState state_;
-  bool is_dirty_ = false;
+  DirtyMark dirty_;
   Clock durable_;
   mutable std::string corruption_;  // Reads set it, although they change nothing else.
   mutable std::uint64_t object_io_bytes_ = 0;
   std::uint32_t voted_format_ = 1;
   bool expects_format_vote_ = false;
-  bool orders_commands_ = false;  // The voted format has transactional keys.
-  bool has_transactional_use_ = true;
-  bool is_staging_nearby_ = false;
-  Predecessors predecessors_;
-  std::vector<Delta> clean_ups_;
-  std::optional<Rollback> rollback_;
-  bool has_rolled_back_ = false;
-  std::optional<Clock> clock_after_skip_;  // The clock at some time after skipped() last grew.
 
   FlatMap<NodeIndex, PeerClock> peers_;  // A peer's clocks are empty until it has reported.
   std::set<NodeIndex> awaited_peers_;    // The peers that a new actor has not caught up with.
@@ -447,6 +409,7 @@ class Replica {
   ContextIndex contexts_;
   RequestIndex requests_;
   Conflicts conflicts_;
+  TransactionalKeys transactional_;
 
   std::optional<Ack::Lost> lost_;  // See take_lost().
   Clock inherited_;  // Dots beyond the clock that pages and read repairs have put into contexts.

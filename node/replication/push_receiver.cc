@@ -38,23 +38,25 @@ bool is_in_order(const Replica& replica, const Group& group) {
   const Clock& clock = replica.clock();
   if (clock.covers(group.predecessors.value())) return true;
   // An incomplete replica may have the group's leading deletes without their predecessors.
-  return replica.is_incomplete() ? clock.covers(dots_in(group)) : clock.contains(first_dot(group));
+  return replica.transactional().is_incomplete() ? clock.covers(dots_in(group))
+                                                 : clock.contains(first_dot(group));
 }
 
 // Records that the replica has applied writes without `dots`, which should have come with them.
 void add_skipped(Step& step, const PeerStates& peer_states, Replica& replica, const Clock& dots) {
   // Reads are forwarded to a peer whose clock is known to have the dots.
-  if (!replica.is_incomplete())
+  if (!replica.transactional().is_incomplete())
     for (const auto& [node, known] : replica.peers())
       if (peer_states.is_near(node)) step.outbox.exchanges.emplace_back(replica.partition(), node);
-  Clock skipped = replica.skipped();
+  Clock skipped = replica.transactional().skipped();
   skipped.join(dots);
-  replica.set_skipped(skipped.minus(replica.clock()));
+  replica.transactional().set_skipped(skipped.minus(replica.clock()));
 }
 
 // True if an incomplete replica can get dots that it has skipped from the group's writer or sender.
 bool can_supply_skipped(const Replica& replica, NodeIndex from, const Group& group) {
-  const Clock lacking = replica.skipped().minus(replica.clock()).minus(dots_in(group));
+  const Clock lacking =
+      replica.transactional().skipped().minus(replica.clock()).minus(dots_in(group));
   const Actor writer = first_dot(group).actor;
   return std::ranges::count(lacking.runs(), writer, &Clock::Run::actor) > 0 ||
          !lacking.intersect(replica.peers().at(from).applied).empty();
@@ -118,13 +120,14 @@ PushReceiver::Verdict PushReceiver::verdict_on(const Replica& replica, NodeIndex
                                                const Group& group) const {
   if (replica.is_corrupt()) return Verdict::kDrop;
   if (!group.predecessors.has_value()) return verdict_on_plain(replica, group);
-  if (replica.is_installing()) return Verdict::kWait;
+  if (replica.transactional().is_installing()) return Verdict::kWait;
   if (KV_PLANTED(kPredecessorsIgnored)) return Verdict::kApply;
   if (is_disk_low_) return Verdict::kApply;
   if (!is_in_order(replica, group)) return Verdict::kWait;
   // The clock of an incomplete replica has dots without their predecessors, so it proves nothing. But
   // if the sender lacks the same dots, waiting would block its commands until their holder returns.
-  if (replica.is_incomplete() && can_supply_skipped(replica, from, group)) return Verdict::kWait;
+  if (replica.transactional().is_incomplete() && can_supply_skipped(replica, from, group))
+    return Verdict::kWait;
   return Verdict::kApply;
 }
 
@@ -134,7 +137,7 @@ PushReceiver::Verdict PushReceiver::verdict_on_plain(const Replica& replica,
   const std::size_t limit = is_awaited(group) ? kMaxRunsForNeededWrites : kMaxRunsForAnyWrite;
   if (replica.clock().runs().size() < limit) return Verdict::kApply;
   // Before a rollback, commands are refused without being queued.
-  if (replica.rollback().has_value()) return Verdict::kDrop;
+  if (replica.transactional().rollback().has_value()) return Verdict::kDrop;
   const Dot first = first_dot(group);
   const WaitingGroups::Entry* const oldest = waiting_.front({replica.partition(), first.actor});
   return oldest != nullptr && first_dot(oldest->group) < first ? Verdict::kWait : Verdict::kApply;
@@ -168,7 +171,7 @@ absl::Status PushReceiver::on_group(Step& step, NodeIndex from, Replica& replica
   if (verdict == Verdict::kApply) {
     status = apply(step, from, replica, group);
   } else {
-    if (replica.has_transactional_keys() || group.predecessors.has_value())
+    if (replica.transactional().are_present() || group.predecessors.has_value())
       send_receipt(from, replica.partition(), group);
     if (verdict == Verdict::kWait) hold(step, from, replica.partition(), std::move(group));
   }
@@ -215,7 +218,7 @@ bool PushReceiver::resume(Step& step) {
     const NodeIndex from = waiting_.front(origin)->from;
     // The receipt renews the sender's pause.
     if (waiting_.is_closed(origin)) receipts_.try_emplace({from, origin.partition});
-    if (replica.is_installing()) continue;
+    if (replica.transactional().is_installing()) continue;
     step.outbox.exchanges.emplace_back(origin.partition, from);
     if (is_orphaned(replica, *waiting_.front(origin), step.now.mono))
       while (waiting_.front(origin) != nullptr) waiting_.pop(origin);

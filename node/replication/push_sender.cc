@@ -4,7 +4,7 @@
 
 #include "node/base/simulation.h"
 #include "node/messages/group_codec.h"
-#include "node/replication/gateway.h"
+#include "node/replication/regions/gateway.h"
 
 namespace kv {
 namespace {

@@ -21,7 +21,7 @@
 #include "node/replica/step.h"
 #include "node/replication/options.h"
 #include "node/replication/outbound.h"
-#include "node/replication/relay_queue.h"
+#include "node/replication/regions/relay_queue.h"
 
 namespace kv {
 

@@ -4,12 +4,12 @@
 
 #include "node/base/check.h"
 #include "node/base/simulation.h"
-#include "node/replication/far_repair.h"
+#include "node/replication/atomic/snapshot_receiver.h"
+#include "node/replication/atomic/snapshot_sender.h"
 #include "node/replication/push_receiver.h"
 #include "node/replication/push_sender.h"
+#include "node/replication/regions/far_repair.h"
 #include "node/replication/repair_sources.h"
-#include "node/replication/snapshot_receiver.h"
-#include "node/replication/snapshot_sender.h"
 
 namespace kv {
 namespace {
@@ -182,7 +182,7 @@ void Replication::restart_repairs(Step& step, Partition partition) {
     else if (peer.is_up)
       peer.sessions.want(partition);
   }
-  if (const auto& rollback = replica.rollback(); rollback.has_value())
+  if (const auto& rollback = replica.transactional().rollback(); rollback.has_value())
     incoming_->want(step, rollback->source, replica);
 }
 
@@ -229,9 +229,10 @@ absl::Status Replication::on_sync_request(Step& step, NodeIndex from, Replica& r
   if (request.snapshot.has_value() && absl::IsOutOfRange(page.status())) return absl::OkStatus();
   if (!page.ok()) return page.status();
   // Two replicas that cannot help each other yet must not keep asking each other.
-  const bool asks_back = !is_far && !page->is_refused && !page->needs_snapshot &&
-                         !replica.rollback().has_value() &&
-                         (!replica.has_transactional_keys() || space_.allows(replica.partition()));
+  const bool asks_back =
+      !is_far && !page->is_refused && !page->needs_snapshot &&
+      !replica.transactional().rollback().has_value() &&
+      (!replica.transactional().are_present() || space_.allows(replica.partition()));
   page->busy = is_busy_;
   counters_.objects_sent += page->items.size();
   ++counters_.pages_sent;
@@ -245,9 +246,10 @@ absl::Status Replication::on_sync_request(Step& step, NodeIndex from, Replica& r
 // ever. The page then names them, and its receiver becomes incomplete too.
 bool Replication::may_share(const Replica& replica, NodeIndex to,
                             const SyncRequest& request) const {
-  if (replica.is_installing()) return false;
-  if (!replica.is_incomplete() || request.is_incomplete) return true;
-  const Clock lacking = replica.skipped().minus(replica.clock()).minus(request.applied);
+  if (replica.transactional().is_installing()) return false;
+  if (!replica.transactional().is_incomplete() || request.is_incomplete) return true;
+  const Clock lacking =
+      replica.transactional().skipped().minus(replica.clock()).minus(request.applied);
   return lacking.empty() || std::ranges::none_of(replica.peers(), [&](const auto& peer) {
            const bool has_reported = peer.second.intact_at.has_value();
            return peer.first != to && peer_states_.is_up(peer.first) && peer.second.is_in_sync &&
@@ -263,7 +265,7 @@ absl::StatusOr<SyncPage> Replication::build_answer(Step& step, NodeIndex from, R
                              is_busy_ ? kMostPagesInOneWhenBusy : kMostPagesInOne);
   if (is_busy_ && request.unfit) limits.bytes /= kShorter;
   // A corrupt replica has no whole state. It hands over what it can, which may be the only copy.
-  bool is_atomic = replica.has_transactional_keys() && !replica.is_corrupt();
+  bool is_atomic = replica.transactional().are_present() && !replica.is_corrupt();
   if (KV_PLANTED(kRepairedPageByPage)) is_atomic = false;
   absl::StatusOr<SyncPage> page;
   if (!is_atomic) {
@@ -284,10 +286,10 @@ absl::StatusOr<SyncPage> Replication::build_answer(Step& step, NodeIndex from, R
 }
 
 bool Replication::may_join(const Replica& replica, const SyncPage& page) const {
-  if (page.is_refused || page.needs_snapshot || replica.is_installing() ||
-      replica.rollback().has_value())
+  if (page.is_refused || page.needs_snapshot || replica.transactional().is_installing() ||
+      replica.transactional().rollback().has_value())
     return false;
-  if (!replica.has_transactional_keys() || space_.allows(replica.partition())) return true;
+  if (!replica.transactional().are_present() || space_.allows(replica.partition())) return true;
   return std::ranges::none_of(page.items, [](const Item& item) { return has_value(item.object); });
 }
 
@@ -297,7 +299,7 @@ absl::StatusOr<std::optional<SyncPage>> Replication::limit_page(const Step& step
                                                                 const Replica& replica,
                                                                 const SyncPage& page) const {
   const bool is_atomic = std::ranges::any_of(
-      page.items, [&](const Item& item) { return replica.is_transactional(item.key); });
+      page.items, [&](const Item& item) { return replica.transactional().contains(item.key); });
   if (!may_join(replica, page) ||
       (is_atomic && (page.unfit || !space_.allows(replica.partition()))))
     return std::nullopt;
@@ -311,7 +313,7 @@ void Replication::on_unusable_page(Step& step, NodeIndex from, Replica& replica,
                                    const SyncPage& page, std::uint64_t version) {
   if (!page.is_part)
     replica.note_peer(from, page.applied, page.durable, !page.unfit, version, page.lost_data);
-  if (page.needs_snapshot) replica.mark_transactional();
+  if (page.needs_snapshot) replica.transactional().mark_present();
   if (far_->is_far(from, replica.partition()))
     far_->on_unusable_page(step, from, replica, page);
   else if (page.needs_snapshot && !replica.clock().covers(page.applied))
@@ -418,7 +420,7 @@ SyncRequest Replication::with_fitness(const Replica& replica, SyncRequest reques
   request.unfit = !replica.is_in_sync();
   request.rebuilding = request.unfit && !replica.is_corrupt();
   request.lost_data = replica.lost_data();
-  request.is_incomplete = replica.is_incomplete();
+  request.is_incomplete = replica.transactional().is_incomplete();
   return request;
 }
 
@@ -520,8 +522,8 @@ void Replication::maintain(Step& step) {
   sources_->expire(step.now.mono);
   outgoing_->expire(replicas_, step.now.mono, space_.is_low);
   for (auto& [partition, replica] : replicas_) {
-    if (space_.full_until <= step.now.mono) replica.forget_lost_predecessors();
-    if (const auto& rollback = replica.rollback(); rollback.has_value())
+    if (space_.full_until <= step.now.mono) replica.transactional().forget_lost_predecessors();
+    if (const auto& rollback = replica.transactional().rollback(); rollback.has_value())
       incoming_->want(step, rollback->source, replica);
   }
   far_->maintain(step);

@@ -33,9 +33,9 @@
 #include "node/replica/anti_entropy.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/step.h"
+#include "node/replication/atomic/repair_space.h"
 #include "node/replication/options.h"
 #include "node/replication/repair_peer.h"
-#include "node/replication/repair_space.h"
 
 namespace kv {
 

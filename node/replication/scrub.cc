@@ -100,7 +100,7 @@ absl::Status Scrub::begin(Step& step) {
   if (at->first != partition_) after_.clear();
   partition_ = at->first;
   const Replica& replica = at->second;
-  if (!replica.is_in_sync() || replica.is_installing()) {
+  if (!replica.is_in_sync() || replica.transactional().is_installing()) {
     next_partition();
     return absl::OkStatus();
   }
@@ -136,7 +136,7 @@ absl::Status Scrub::begin(Step& step) {
 absl::Status Scrub::on_request(Step& step, NodeIndex from, const Replica& replica,
                                const ScrubRequest& request) const {
   ScrubReply reply{request.request, ScrubVerdict::kNotComparable, {}, {}};
-  if (replica.is_in_sync() && !replica.is_installing() &&
+  if (replica.is_in_sync() && !replica.transactional().is_installing() &&
       replica.clock().digest() == request.clock && !is_near(request.horizon, step.tx)) {
     // More than the requester has read: what it lacks may make all the difference.
     auto mine = read_lasting(replica, step.tx.view, request.after, request.last,
@@ -172,7 +172,7 @@ absl::Status Scrub::on_reply(Step& step, NodeIndex from, Replica& replica, Scrub
 absl::Status Scrub::conclude(Step& step) {
   const Range range = *std::exchange(range_, std::nullopt);
   const auto it = replicas_.find(range.partition);
-  const bool holds = it->second.is_in_sync() && !it->second.is_installing() &&
+  const bool holds = it->second.is_in_sync() && !it->second.transactional().is_installing() &&
                      it->second.clock().digest() == range.clock && !is_near(range.horizon, step.tx);
   if (!holds || range.answers.empty()) {
     retry_or_advance(range);

@@ -1,5 +1,5 @@
 // What a replica stores about timelines, which decide whether a former primary rolls back its
-// unacknowledged commands. node/coordinator/failover/replica_timeline.h has the protocol.
+// unacknowledged commands. node/primary/failover/replica_timeline.h has the protocol.
 #pragma once
 
 #include <cstddef>

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "node/replica/step.h"
 #include "node/strict/draft.h"
 
 namespace kv::strict {
@@ -24,6 +25,8 @@ class Commands {
   virtual StrictResult run(Instant mono, const StrictOperation& operation, Draft& draft,
                            Publications& published) = 0;
   virtual void tell_expired(const std::string& storage_key, Publications& published) const = 0;
+  // Sends them to the subscribers of all nodes.
+  virtual void publish(Step& step, Partition partition, Publications published) = 0;
 
   // The reply to a command that was not applied, or whose outcome is unknown.
   virtual RedisReply error_of(const WriteResult& result) const = 0;

@@ -7,7 +7,6 @@
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
 #include "node/coordinator/join_answers.h"
-#include "node/coordinator/pubsub/publish.h"
 #include "node/replica/garbage_collection.h"
 #include "node/strict/fence_floor.h"
 
@@ -257,7 +256,7 @@ void StrictKeys::flush(Step& step) {
     }
     std::vector<strict::Rounds::Ended> ended = rounds_.take_ended();
     for (auto& [task, result, published] : ended) {
-      publish(step, peer_states_, router_, task.partition, std::move(published));
+      commands_.publish(step, task.partition, std::move(published));
       if (result.has_value())
         on_result(step, std::move(task), *std::move(result));
       else

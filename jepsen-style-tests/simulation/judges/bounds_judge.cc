@@ -3,7 +3,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "node/replication/far_repair.h"
+#include "node/replication/regions/far_repair.h"
 
 namespace kv::sim {
 namespace {

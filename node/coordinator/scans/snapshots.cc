@@ -44,7 +44,7 @@ ScanChunkReply Snapshots::take(Step& step, NodeIndex from, Partition partition,
       step.outbox.exchanges.emplace_back(partition, peer);
     return in_state(request, SnapshotState::kNotYet);
   }
-  if (replica.is_installing() || source_.is_writing_parts(partition))
+  if (replica.transactional().is_installing() || source_.is_writing_parts(partition))
     return in_state(request, SnapshotState::kNotYet);
   if (!make_room(partition, step.now.mono)) return in_state(request, SnapshotState::kTooMany);
   if (held_.empty()) next_expiry_ = after_ms(step.now.mono, kExpireEveryMs);

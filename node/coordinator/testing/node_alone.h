@@ -42,7 +42,8 @@ class NodeAlone {
     if (!ring_.is_replica(Partition{0}, peer_states_.self)) return;
     std::vector<NodeIndex> others = ring_.replicas(Partition{0});
     std::erase(others, peer_states_.self);
-    replicas_.emplace(Partition{0}, Replica(Partition{0}, {Actor{0xa}, {}, {}, 0}, others));
+    replicas_.try_emplace(Partition{0}, Partition{0}, storage::ReplicaState{Actor{0xa}, {}, {}, 0},
+                          others);
     keyspace_.emplace(replica());
   }
 

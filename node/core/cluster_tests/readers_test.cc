@@ -13,9 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "node/coordinator/scans/scan_visible.h"
 #include "node/core/testing/cluster.h"
 #include "node/feed/feed.h"
+#include "node/keyspace/scan_visible.h"
 #include "node/redis/table/commands.h"
 
 namespace kv::sim::readers_test {

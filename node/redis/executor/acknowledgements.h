@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "node/base/deadline_map.h"
-#include "node/coordinator/election.h"
-#include "node/coordinator/epochs.h"
+#include "node/primary/election.h"
+#include "node/primary/epochs.h"
 #include "node/redis/executor/replies.h"
 #include "node/redis/executor/task.h"
 #include "node/ring/quorum.h"

@@ -9,8 +9,8 @@ namespace kv {
 void BlockedClients::await(Step& step, const ClientControl& control) {
   const auto& [database, key, is_stream] = std::get<ClientControl::AwaitKey>(control.what);
   const auto it = replicas_.find(control.partition);
-  if (it == replicas_.end() || !it->second.is_in_sync() || it->second.is_installing() ||
-      waits_.size() >= max_clients_)
+  if (it == replicas_.end() || !it->second.is_in_sync() ||
+      it->second.transactional().is_installing() || waits_.size() >= max_clients_)
     return answer_control(step, control.id, {});
   std::string prefix = storage::leaves_under(database, redis::stored_key(key), {}).from;
   if (is_stream)

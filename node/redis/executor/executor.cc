@@ -3,73 +3,85 @@
 #include <algorithm>
 #include <cstdint>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/coordinator/pubsub/publish.h"
+#include "node/base/check.h"
 #include "node/messages/message.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/traits.h"
+#include "node/redis/key/leaves.h"
 
 namespace kv {
+namespace {
 
-CommandExecutor::CommandExecutor(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc,
-                                 LeafWatch& leaves, Router& router, TimeDebts& debts,
-                                 Timelines& timelines, std::size_t max_pending, Rng rng,
-                                 redis::RunScript run_script, const redis::Orders::Limits& orders,
-                                 redis::WantsKeyEvents wants_key_events,
-                                 BuffersAreFull are_replies_full)
-    : peer_states_(peer_states),
-      router_(router),
-      max_pending_(max_pending),
-      election_(peer_states, replicas, router),
-      balancer_(peer_states, replicas, router, election_),
-      promises_(peer_states, replicas, router),
-      epochs_(peer_states, replicas, router, election_, promises_),
-      runner_(peer_states, replicas, hlc, leaves, rng, debts.limited(std::move(run_script)), orders,
-              std::move(wants_key_events)),
-      pacing_(std::move(are_replies_full)),
-      placement_(peer_states, replicas, election_),
-      replies_(peer_states, lanes_, peer_commands_),
-      acknowledgements_(peer_states, replicas, election_, epochs_, replies_),
-      size_limiter_(peer_states, replicas, leaves, router, election_, placement_, key_locks_,
-                    runner_),
-      execution_(peer_states, replicas, router, debts, runner_, key_locks_, size_limiter_, lanes_,
-                 peer_commands_, replies_, acknowledgements_, pacing_),
-      replica_reads_(peer_states, replicas, router, election_, placement_, lanes_, pacing_,
-                     execution_),
-      forwarder_(peer_states, replicas, router, election_, placement_, lanes_, peer_commands_,
-                 replies_),
-      scheduler_(peer_states, replicas, election_, epochs_, timelines, placement_, key_locks_,
-                 size_limiter_, lanes_, pacing_, peer_commands_, replies_, execution_, forwarder_,
+// A rollback names its keys if they fit into so many anti-entropy pages, and otherwise fetches all.
+constexpr std::size_t kKeyPagesOfRollback = 4;
+
+}  // namespace
+
+std::unique_ptr<RedisLayer> RedisLayer::make(const Shard& shard) {
+  return std::make_unique<CommandExecutor>(shard);
+}
+
+std::string RedisLayer::merge_strings(std::string latest, const std::vector<Version>& concurrent) {
+  return redis::merged_string(std::move(latest), concurrent);
+}
+
+CommandExecutor::CommandExecutor(const Shard& shard)
+    : host_(shard.host),
+      peer_states_(shard.peer_states),
+      keyspace_events_(shard.keyspace_events),
+      router_(shard.router),
+      max_pending_(shard.max_pending),
+      primaries_(peer_states_, shard.replicas, router_, *this, shard.options.database_partitions,
+                 kKeyPagesOfRollback * shard.page_bytes, Rng(shard.seed ^ 3)),
+      pubsub_(peer_states_, router_),
+      debts_(shard.options.cpu_clock),
+      runner_(peer_states_, shard.replicas, shard.hlc, keyspace_events_.leaves, Rng(shard.seed),
+              debts_.limited(shard.options.run_script), shard.options.orders,
+              shard.options.wants_key_events),
+      pacing_(shard.options.are_replies_full),
+      placement_(peer_states_, shard.replicas, primaries_.election()),
+      replies_(peer_states_, lanes_, peer_commands_),
+      acknowledgements_(peer_states_, shard.replicas, primaries_.election(), primaries_.epochs(),
+                        replies_),
+      size_limiter_(peer_states_, shard.replicas, keyspace_events_.leaves, router_, pubsub_,
+                    primaries_.election(), placement_, key_locks_, runner_),
+      execution_(peer_states_, shard.replicas, pubsub_, debts_, runner_, key_locks_, size_limiter_,
+                 lanes_, peer_commands_, replies_, acknowledgements_, pacing_),
+      replica_reads_(peer_states_, shard.replicas, router_, primaries_.election(), placement_,
+                     lanes_, pacing_, execution_),
+      forwarder_(peer_states_, shard.replicas, router_, primaries_.election(), placement_, lanes_,
+                 peer_commands_, replies_),
+      scheduler_(peer_states_, shard.replicas, primaries_.election(), primaries_.epochs(),
+                 primaries_.timelines(), placement_, key_locks_, size_limiter_, lanes_, pacing_,
+                 peer_commands_, replies_, execution_, forwarder_,
                  [this](const CommandTask& task) { return is_overloaded(task); }),
-      dispatcher_(peer_states, router, election_, placement_, lanes_, peer_commands_, replies_,
-                  scheduler_, forwarder_, replica_reads_),
-      blocked_clients_(replicas, leaves, runner_, max_pending),
-      hand_over_(replicas, election_, placement_, key_locks_, acknowledgements_) {}
+      dispatcher_(peer_states_, router_, primaries_.election(), placement_, lanes_, peer_commands_,
+                  replies_, scheduler_, forwarder_, replica_reads_),
+      blocked_clients_(shard.replicas, keyspace_events_.leaves, runner_, max_pending_),
+      hand_over_(shard.replicas, primaries_.election(), placement_, key_locks_, acknowledgements_),
+      strict_commands_(peer_states_, debts_, Rng(shard.seed ^ 2), shard.options.run_script,
+                       shard.options.wants_key_events, size_limiter_, pubsub_) {}
 
 // ---- Requests of clients ------------------------------------------------------------------------
 
-std::optional<ClientGet> CommandExecutor::start(Step& step, ClientCommand command) {
+void CommandExecutor::start(Step& step, ClientCommand command) {
   notice_pause(step);
-  if (command.is_trial) {
-    execution_.try_in_empty(step, command);
-    return std::nullopt;
-  }
+  if (command.is_trial) return execution_.try_in_empty(step, command);
   CommandTask task(std::move(command));
-  if (is_overloaded(task)) {
-    replies_.answer(step, task, unavailable(kTooMany));
-    return std::nullopt;
-  }
+  if (is_overloaded(task)) return replies_.answer(step, task, unavailable(kTooMany));
   note_layout(task);
-  return dispatcher_.submit_from_client(step, std::move(task));
+  start_query(step, dispatcher_.submit_from_client(step, std::move(task)));
 }
 
 void CommandExecutor::start(Step& step, ClientControl control) {
   notice_pause(step);
   if (auto* publication = std::get_if<Publication>(&control.what)) {
     const std::size_t nodes =
-        publish_to_peers(step, peer_states_, router_, control.partition, std::move(*publication));
+        pubsub_.publish_to_peers(step, control.partition, std::move(*publication));
     answer_control(step, control.id, RedisReply::of(static_cast<std::int64_t>(nodes)));
   } else if (const auto* find = std::get_if<ClientControl::FindPrimary>(&control.what)) {
     const auto primary = placement_.primary_for(step, control.partition, find->database, true);
@@ -82,9 +94,23 @@ void CommandExecutor::start(Step& step, ClientControl control) {
   }
 }
 
-void CommandExecutor::on_query_reply(Step& step, ClientReadReply reply) {
-  notice_pause(step);
-  dispatcher_.on_query_reply(step, std::move(reply));
+void CommandExecutor::start_query(Step& step, std::optional<ClientGet> query) {
+  if (query.has_value()) host_.start_query(step, *std::move(query));
+}
+
+void CommandExecutor::pass_query_replies(Step& step) {
+  std::vector<ClientReply>& replies = step.effects.replies;
+  while (dispatcher_.has_queries() && replies_seen_ < replies.size()) {
+    auto* const read = std::get_if<ClientReadReply>(&replies[replies_seen_]);
+    if (read == nullptr || !dispatcher_.is_queried(read->id)) {
+      ++replies_seen_;
+      continue;
+    }
+    ClientReadReply known = std::move(*read);
+    replies.erase(replies.begin() + static_cast<std::ptrdiff_t>(replies_seen_));
+    notice_pause(step);
+    dispatcher_.on_query_reply(step, std::move(known));
+  }
 }
 
 // A connection applies backpressure while this node is busy, so its commands need not be rejected.
@@ -94,20 +120,39 @@ bool CommandExecutor::is_overloaded(const CommandTask& task) const {
 
 void CommandExecutor::note_layout(const CommandTask& task) {
   if (!task.is_single_partition() && uses_transactional_keys(task))
-    balancer_.note_sharded(task.partition);
+    primaries_.note_sharded(task.partition);
 }
 
 // ---- Messages of other nodes --------------------------------------------------------------------
 
-std::optional<ClientGet> CommandExecutor::on_request(Step& step, NodeIndex from,
-                                                     Partition partition, CommandRequest request) {
+bool CommandExecutor::handle(Step& step, NodeIndex from, Message& message) {
+  const Partition partition = message.partition;
+  if (auto* command = std::get_if<CommandRequest>(&message.body))
+    on_request(step, from, partition, std::move(*command));
+  else if (auto* reply = std::get_if<CommandReply>(&message.body))
+    on_reply(step, from, std::move(*reply));
+  else if (auto* progress = std::get_if<ProgressQuery>(&message.body))
+    on_progress_query(step, from, partition, *progress);
+  else if (auto* election = std::get_if<ElectionMessage>(&message.body))
+    on_election(step, from, partition, *election);
+  else if (auto* status = std::get_if<TimelineStatus>(&message.body))
+    primaries_.on_status(from, partition, std::move(*status), message.version);
+  else if (auto* published = std::get_if<Published>(&message.body); published == nullptr)
+    return false;
+  else if (!size_limiter_.on_use_report(step, published->publication))
+    pubsub_.on_published(step, from, partition, std::move(*published));
+  return true;
+}
+
+void CommandExecutor::on_request(Step& step, NodeIndex from, Partition partition,
+                                 CommandRequest request) {
   const auto arrival = router_.accept(step.now, from, request);
-  if (!arrival.has_value()) return std::nullopt;
+  if (!arrival.has_value()) return;
   notice_pause(step);
   if (request.piece.has_value()) {
     if (auto reply = pieces_.add(step.now.mono, from, request); reply.has_value()) {
       send_command_reply(step, from, partition, {request.request, *std::move(reply)});
-      return std::nullopt;
+      return;
     }
   }
   CommandTask task({.id = request.request,
@@ -128,10 +173,10 @@ std::optional<ClientGet> CommandExecutor::on_request(Step& step, NodeIndex from,
   task.is_passed_on = request.is_passed_on;
   if (task.writes && arrival->is_stale) {
     replies_.answer(step, task, unavailable("the node stalled"));
-    return std::nullopt;
+    return;
   }
   note_layout(task);
-  return dispatcher_.submit_from_peer(step, std::move(task));
+  start_query(step, dispatcher_.submit_from_peer(step, std::move(task)));
 }
 
 void CommandExecutor::on_reply(Step& step, NodeIndex from, CommandReply reply) {
@@ -142,7 +187,7 @@ void CommandExecutor::on_reply(Step& step, NodeIndex from, CommandReply reply) {
     if (forwarder_.on_reply(step, from, *sent, std::move(reply))) dispatcher_.advance_lanes(step);
   } else if (replica_reads_.is_clock_request(request)) {
     if (replica_reads_.on_clock(step, from, std::move(reply))) serve_reads(step);
-  } else if (election_.on_reply(step, from, request)) {
+  } else if (primaries_.election().on_reply(step, from, request)) {
     resume(step, false);
   }
 }
@@ -158,36 +203,20 @@ void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partitio
                                   const ElectionMessage& message) {
   if (router_.is_repeat(from, message.request)) return;
   notice_pause(step);
-  if (const auto* claim = std::get_if<election::Claim>(&message.body)) {
-    // Two primaries whose announcements were lost meet in this way.
-    if (election_.is_here(partition))
-      election_.on_message(step, from, partition, {message.request, election::Check{}}, {});
-    epochs_.on_claim(step, from, partition, *claim);
-    return acknowledgements_.review(step);
-  }
-  if (const auto* promise = std::get_if<election::Promise>(&message.body)) {
-    epochs_.on_promise(step, from, partition, *promise, message.has);
-    return acknowledgements_.on_confirmed(step, from, partition, message.has, promise->is_durable);
-  }
-  const bool takes_writes = placement_.may_write_here(step, partition);
-  if (const auto* offer = std::get_if<election::Offer>(&message.body)) {
-    if (takes_writes) balancer_.on_offer(step, from, partition, *offer);
-    return;
-  }
-  const bool is_finishing =
-      key_locks_.is_writing_parts(partition) || epochs_.is_finishing(step.now.mono, partition);
-  const auto* acceptance = std::get_if<election::Acceptance>(&message.body);
-  if (acceptance == nullptr)
-    election_.on_message(step, from, partition, message, {takes_writes, is_finishing});
-  else if (!balancer_.on_acceptance(step, from, partition, *acceptance, message.has, is_finishing))
-    return;
+  const bool may_have_moved = primaries_.on_message(step, from, partition, message,
+                                                    placement_.may_write_here(step, partition));
+  // A claim may have deposed this primary, and a promise says which writes its sender has.
+  if (std::holds_alternative<election::Claim>(message.body)) acknowledgements_.review(step);
+  if (const auto* promise = std::get_if<election::Promise>(&message.body))
+    acknowledgements_.on_confirmed(step, from, partition, message.has, promise->is_durable);
+  if (!may_have_moved) return;
   lanes_.mark_all_ready();
   resume(step, false);
 }
 
 void CommandExecutor::on_acknowledged(Step& step, NodeIndex from, Partition partition,
                                       const Ack& ack) {
-  epochs_.on_acknowledged(step.now.mono, from, partition, ack);
+  primaries_.on_acknowledged(step.now.mono, from, partition, ack);
   acknowledgements_.on_confirmed(step, from, partition, ack.dots, ack.durable);
 }
 
@@ -195,20 +224,19 @@ void CommandExecutor::on_acknowledged(Step& step, NodeIndex from, Partition part
 
 void CommandExecutor::on_peer_up(Step& step, NodeIndex peer) {
   notice_pause(step);
-  election_.on_peer_up(step, peer);
-  epochs_.on_peer_up(step, peer);
+  primaries_.on_peer_up(step, peer);
   lanes_.mark_all_ready();
   resume(step, false);
+  pubsub_.on_peer_up(step, peer);
 }
 
 void CommandExecutor::on_peer_down(Step& step, NodeIndex peer) {
   notice_pause(step);
-  election_.on_peer_down(step, peer);
-  replace_relay(step, peer_states_, router_, peer);
+  primaries_.on_peer_down(step, peer);
+  pubsub_.on_peer_down(step, peer);
   replica_reads_.on_peer_down(peer);
   scheduler_.reject_deferred(
       step, peer, absl::StrCat("the connection to ", peer_states_.ring.node_id(peer), " broke"));
-  epochs_.on_peer_down();
   acknowledgements_.review(step);
   acknowledgements_.shorten_unreachable(step.now.mono);
   lanes_.mark_all_ready();
@@ -217,30 +245,30 @@ void CommandExecutor::on_peer_down(Step& step, NodeIndex peer) {
 
 void CommandExecutor::on_new_ring(Step& step) {
   notice_pause(step);
-  election_.on_new_ring(step);
+  primaries_.on_new_ring(step);
   placement_.forget_removed_pins();
-  epochs_.on_new_ring(step.now.mono);
   acknowledgements_.review(step);
   lanes_.mark_all_ready();
   resume(step, false);
 }
 
 void CommandExecutor::set_low_disk(std::string why, Instant full_until) {
+  primaries_.set_disk(!why.empty(), full_until);
   runner_.set_low_disk(std::move(why));
-  promises_.set_disk_full_until(full_until);
   size_limiter_.set_disk_full_until(full_until);
 }
 
 // While some replica has space and takes writes, following it would use up the whole reserve.
 bool CommandExecutor::needs_repair(Partition partition) const {
-  return epochs_.is_opening(partition) || (scheduler_.awaits_writes(partition) &&
-                                           !election_.replica_with_space(partition).has_value());
+  return primaries_.epochs().is_opening(partition) ||
+         (scheduler_.awaits_writes(partition) &&
+          !primaries_.election().replica_with_space(partition).has_value());
 }
 
 void CommandExecutor::notice_pause(Step& step) {
   const Instant resumed_at = router_.resumed_at(step.now.mono);
   if (std::exchange(resumed_at_, resumed_at) == resumed_at) return;
-  election_.ask_again(step);
+  primaries_.on_resumed(step);
   scheduler_.reject_deferred(step, {}, "the node stalled");
 }
 
@@ -257,13 +285,24 @@ void CommandExecutor::serve_reads(Step& step) {
   if (replica_reads_.serve_ready(step)) dispatcher_.advance_lanes(step);
 }
 
-void CommandExecutor::expire(Step& step) {
+void CommandExecutor::note_unfenced(Step& step) {
+  for (const Partition partition : step.outbox.unfenced)
+    primaries_.timelines().note_command(partition, false);
+  step.outbox.unfenced.clear();
+}
+
+void CommandExecutor::finish_step(Step& step) {
+  pass_query_replies(step);
+  serve_reads(step);
+  note_unfenced(step);
+}
+
+void CommandExecutor::end_turn(Step& step) {
   const Instant now = step.now.mono;
+  pass_query_replies(step);
   notice_pause(step);
-  election_.note_disk_space(step, runner_.is_low_on_disk());
   runner_.begin_turn();
-  election_.tick(step);
-  balancer_.tick(step);
+  primaries_.elect(step);
   serve_reads(step);
   if (size_limiter_.has_limits()) size_limiter_.enforce_limits(step);
   resume(step, true);
@@ -275,21 +314,33 @@ void CommandExecutor::expire(Step& step) {
   lanes_.sweep(now);
   pieces_.expire(now);
   blocked_clients_.expire(step);
-  release_published(step, router_);
-  report_missed(step, router_);
+  pubsub_.tick(step);
   acknowledgements_.expire(step);
-  epochs_.tick(step);
+  primaries_.claim_epochs(step);
   hand_over_.answer_when_done(step);
   size_limiter_.end_turn(step);
   pacing_.end_turn(now);
+  primaries_.fail_over(step);
+  note_unfenced(step);
 }
 
-Instant CommandExecutor::next_deadline() const {
-  return std::min({blocked_clients_.next_deadline(), election_.next_deadline(),
-                   lanes_.next_deadline(), acknowledgements_.next_deadline(),
-                   scheduler_.next_deadline(), size_limiter_.next_deadline(),
-                   router_.last_published().next_report(), replica_reads_.next_deadline(),
-                   hand_over_.next_deadline(), epochs_.next_deadline()});
+bool CommandExecutor::flush(Step& step) {
+  KV_CHECK(step.outbox.unfenced.empty(),
+           "unfenced writes are noted before the timelines are stored");
+  replies_seen_ = 0;
+  return primaries_.flush(step);
+}
+
+Instant CommandExecutor::next_wake() const {
+  return std::min({blocked_clients_.next_deadline(), primaries_.next_wake(), lanes_.next_deadline(),
+                   acknowledgements_.next_deadline(), scheduler_.next_deadline(),
+                   size_limiter_.next_deadline(), pubsub_.next_wake(),
+                   replica_reads_.next_deadline(), hand_over_.next_deadline()});
+}
+
+RedisStatus CommandExecutor::status() const {
+  return {pending(), primaries_.election().count_here(),
+          primaries_.timelines().rolled_back_writes(), size_limiter_.status()};
 }
 
 std::size_t CommandExecutor::pending() const {
@@ -299,28 +350,36 @@ std::size_t CommandExecutor::pending() const {
 
 // ---- Primaries ----------------------------------------------------------------------------------
 
-std::optional<NodeIndex> CommandExecutor::find_primary(Step& step, Partition partition,
-                                                       std::optional<NodeIndex> sender) {
+std::optional<NodeIndex> CommandExecutor::find_primary(Step& step, Partition partition) {
   notice_pause(step);
-  if (!sender.has_value()) return placement_.primary_for(step, partition, "", true);
-  return election_.of(step, partition, placement_.may_write_here(step, partition), sender);
+  return placement_.primary_for(step, partition, "", true);
 }
 
 bool CommandExecutor::is_settled_primary(Step& step, Partition partition, NodeIndex asker) {
-  const auto sender = asker == peer_states_.self ? std::nullopt : std::optional(asker);
-  return find_primary(step, partition, sender) == peer_states_.self &&
-         !election_.must_wait(partition, sender);
+  Election& election = primaries_.election();
+  if (asker == peer_states_.self)
+    return find_primary(step, partition) == asker && !election.must_wait(partition);
+  notice_pause(step);
+  const bool can_be_here = placement_.may_write_here(step, partition);
+  return election.of(step, partition, can_be_here, asker) == peer_states_.self &&
+         !election.must_wait(partition, asker);
 }
 
 // ---- Keyspace events ----------------------------------------------------------------------------
 
-void CommandExecutor::publish_expired(Step& step,
-                                      const std::vector<KeyspaceEvents::Expired>& keys) {
-  for (const KeyspaceEvents::Expired& key : keys) {
-    if (!key.is_own && !(election_.is_here(key.partition) && election_.is_first(key.partition)))
+void CommandExecutor::before_maintenance() {
+  keyspace_events_.wants_expired =
+      runner_.wants_key_events() != redis::key_events::Wanted::kNothing;
+}
+
+// The node that set the TTL publishes the expiry or, if it has gone, one primary of the whole cluster.
+void CommandExecutor::after_maintenance(Step& step) {
+  const Election& election = primaries_.election();
+  for (const KeyspaceEvents::Expired& key : std::exchange(keyspace_events_.expired, {})) {
+    if (!key.is_own && !(election.is_here(key.partition) && election.is_first(key.partition)))
       continue;
     runner_.add_expired_event(key.expiry);
-    publish(step, peer_states_, router_, key.partition, runner_.take_published());
+    pubsub_.publish(step, key.partition, runner_.take_published());
   }
 }
 

@@ -1,6 +1,6 @@
-// The entry point of a shard for Redis commands. CommandExecutor owns the parts below, tells them
-// of events that concern several of them, and runs them in a fixed order at the end of each turn.
-// A turn is the events that share one group commit. Every command gets exactly one reply.
+// The entry point of a shard for Redis. CommandExecutor implements RedisLayer: it owns the parts
+// below, tells them of events that concern several of them, and runs them in a fixed order at the end
+// of each turn. A turn is the events that share one group commit.
 //
 // A command passes these parts. Each part calls only parts that are listed after it.
 //
@@ -12,24 +12,18 @@
 //   CommandAcknowledgements  holds its reply until enough replicas have its writes
 //   CommandReplies           delivers its reply
 //
-// They consult CommandPlacement (which node may execute it), Epochs (whether a majority backs this
+// They consult CommandPlacement (which node may execute it), Primaries (whether a majority backs this
 // primary), KeyLocks (which keys are in use by long commands) and SizeLimiter (eviction).
-// BlockedClients and PrimaryHandOver serve requests that are not commands.
+// BlockedClients, PrimaryHandOver and PeerPubSub serve requests that are not commands, and
+// StrictCommands runs the commands on strict keys.
 // Not thread-safe: one shard owns it.
 #pragma once
 
 #include <cstddef>
 #include <optional>
 #include <string>
-#include <vector>
 
-#include "node/base/byte_budget.h"
-#include "node/coordinator/election.h"
-#include "node/coordinator/epochs.h"
-#include "node/coordinator/primary_balancer.h"
-#include "node/coordinator/promises.h"
-#include "node/coordinator/router.h"
-#include "node/keyspace/keyspace_events.h"
+#include "node/primary/primaries.h"
 #include "node/redis/executor/acknowledgements.h"
 #include "node/redis/executor/blocked_clients.h"
 #include "node/redis/executor/hand_over.h"
@@ -47,102 +41,110 @@
 #include "node/redis/executor/runner/runner.h"
 #include "node/redis/executor/scheduler.h"
 #include "node/redis/executor/size_limiter.h"
+#include "node/redis/executor/strict_commands.h"
 #include "node/redis/executor/time_debts.h"
+#include "node/redis/pubsub/peer_pubsub.h"
+#include "node/redis/redis_layer.h"
+#include "node/redis/removals.h"
 
 namespace kv {
 
-class CommandExecutor {
+class CommandExecutor final : public RedisLayer, private PrimaryHost {
  public:
-  // Every argument that is passed by reference, except `orders`, must outlive the executor.
-  // `leaves` reports the changes in `replicas`. `max_pending` limits the commands in progress and,
-  // separately, the blocked clients.
-  CommandExecutor(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc,
-                  LeafWatch& leaves, Router& router, TimeDebts& debts, Timelines& timelines,
-                  std::size_t max_pending, Rng rng, redis::RunScript run_script = nullptr,
-                  const redis::Orders::Limits& orders = {},
-                  redis::WantsKeyEvents wants_key_events = nullptr,
-                  BuffersAreFull are_replies_full = nullptr);
+  explicit CommandExecutor(const Shard& shard);
   CommandExecutor(const CommandExecutor&) = delete;
   CommandExecutor& operator=(const CommandExecutor&) = delete;
 
-  // ---- Requests of clients ----
+  absl::Status recover(const storage::Engine& engine, bool is_same_disk,
+                       storage::WriteBatch& batch) override {
+    return primaries_.recover(engine, is_same_disk, batch);
+  }
 
-  // Starts a command. If its level needs a query of other replicas first, returns that query. The
-  // caller runs it as a read, and passes the reply to on_query_reply().
-  std::optional<ClientGet> start(Step& step, ClientCommand command);
-  void start(Step& step, ClientControl control);
-  // Continues the command that waits for this reply. dispatcher().is_queried(reply.id) must hold.
-  void on_query_reply(Step& step, ClientReadReply reply);
+  void start(Step& step, ClientCommand command) override;
+  void start(Step& step, ClientControl control) override;
+  strict::Commands& strict_commands() override { return strict_commands_; }
 
-  // ---- Messages of other nodes ----
+  bool handle(Step& step, NodeIndex from, Message& message) override;
+  bool admits(NodeIndex from, const Message& message) override {
+    return primaries_.timelines().admits(from, message);
+  }
+  void on_acknowledged(Step& step, NodeIndex from, Partition partition, const Ack& ack) override;
+  void on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
+                    bool is_durable) override {
+    acknowledgements_.on_confirmed(step, node, partition, dots, is_durable);
+  }
+  void on_partial_repair(Partition partition) override {
+    replica_reads_.on_partial_repair(partition);
+  }
 
-  // Starts a forwarded command. May return a query, as start() does.
-  std::optional<ClientGet> on_request(Step& step, NodeIndex from, Partition partition,
-                                      CommandRequest request);
+  void on_peer_up(Step& step, NodeIndex peer) override;
+  void on_connection_lost(NodeIndex peer) override { primaries_.on_connection_lost(peer); }
+  void on_peer_down(Step& step, NodeIndex peer) override;
+  void on_new_replicas(Step& step) override { primaries_.on_new_replicas(step); }
+  void on_new_ring(Step& step) override;
+  void forget(Partition partition) override { primaries_.forget(partition); }
+  void set_size_limits(const redis::SizeLimits& limits) override {
+    size_limiter_.set_limits(limits);
+  }
+
+  void set_low_disk(std::string why, Instant full_until) override;
+  bool needs_repair(Partition partition) const override;
+  bool is_part_of_removal(const Delta& delta) override {
+    return removals_.is_part_of_removal(delta);
+  }
+
+  std::optional<NodeIndex> find_primary(Step& step, Partition partition) override;
+  bool is_settled_primary(Step& step, Partition partition, NodeIndex asker) override;
+  bool is_writing_parts(Partition partition) const override {
+    return key_locks_.is_writing_parts(partition);
+  }
+  WallMs oldest_time_in_use(Partition partition, WallMs now) const override {
+    return key_locks_.oldest_time(partition, now);
+  }
+
+  void finish_step(Step& step) override;
+  void wake_blocked_clients(Step& step) override { blocked_clients_.wake(step); }
+  void end_turn(Step& step) override;
+  void before_maintenance() override;
+  void after_maintenance(Step& step) override;
+  bool flush(Step& step) override;
+  void on_sync_begun() override { primaries_.on_sync_begun(); }
+  void on_synced(Step& step) override { primaries_.on_synced(step); }
+  Instant next_wake() const override;
+
+  RedisStatus status() const override;
+  LastPublished& last_published() override { return pubsub_.last_published(); }
+
+  // Returns the number of commands in progress.
+  std::size_t pending() const;
+  // Returns the number of users whose debts of processor time are remembered.
+  std::size_t indebted_users() const { return debts_.size(); }
+
+ private:
+  void restart_replication(Step& step, Partition partition) override {
+    host_.restart_replication(step, partition);
+  }
+  void abandon_commands(Step& step, Partition partition) override {
+    acknowledgements_.abandon(step, partition);
+  }
+
+  // Starts a forwarded command.
+  void on_request(Step& step, NodeIndex from, Partition partition, CommandRequest request);
   void on_reply(Step& step, NodeIndex from, CommandReply reply);
   void on_progress_query(Step& step, NodeIndex from, Partition partition,
                          const ProgressQuery& query);
   void on_election(Step& step, NodeIndex from, Partition partition, const ElectionMessage& message);
-  void on_acknowledged(Step& step, NodeIndex from, Partition partition, const Ack& ack);
 
-  // ---- Changes of the cluster and of this node ----
-
-  void on_peer_up(Step& step, NodeIndex peer);
-  void on_peer_down(Step& step, NodeIndex peer);
-  // Call this after the ring has changed to a later version of the topology.
-  void on_new_ring(Step& step);
-  // While `why` is not empty, commands that need disk space are rejected with that reason. Before
-  // `full_until` not even deletes can be stored, so eviction pauses.
-  void set_low_disk(std::string why, Instant full_until = {});
-  // Returns true if commands depend on a repair of the partition, even if that uses the disk's reserve.
-  bool needs_repair(Partition partition) const;
-
-  // ---- Turns ----
-
-  // Serves the reads that wait for a replica to reach the primary's state. Call this after every
-  // event, because the next event may take the replica past that state.
+  // Starts the read of other replicas that a command needs before it can run, if there is one.
+  void start_query(Step& step, std::optional<ClientGet> query);
+  // Takes the replies to such reads out of the effects, and gives them to their commands.
+  void pass_query_replies(Step& step);
+  // Serves the reads that wait for a replica to reach the primary's state. It runs after every event,
+  // because the next event may take the replica past that state.
   void serve_reads(Step& step);
-  // Ends a turn: continues the commands that had to wait, and answers those past their deadline.
-  void expire(Step& step);
-  // Returns the time by which expire() must be called again, or kNever.
-  Instant next_deadline() const;
-  // Returns the number of commands in progress.
-  std::size_t pending() const;
+  // Tells the timelines of the writes in the step's outbox that must never be rolled back.
+  void note_unfenced(Step& step);
 
-  // ---- Primaries ----
-
-  // Returns the partition's primary, and starts an election if one is needed. `sender` is a peer
-  // that takes this node for the primary. Without a sender, another region's primary is returned
-  // if this region can have none.
-  std::optional<NodeIndex> find_primary(Step& step, Partition partition,
-                                        std::optional<NodeIndex> sender = {});
-  // Returns true if this node is the primary and has all writes of the previous one. If another
-  // node is the primary, the election tells `asker` so.
-  bool is_settled_primary(Step& step, Partition partition, NodeIndex asker);
-
-  // ---- Keyspace events ----
-
-  // Returns true if any client listens to keyspace events.
-  bool has_listeners() const {
-    return runner_.wants_key_events() != redis::key_events::Wanted::kNothing;
-  }
-  // Publishes the expiry of those `keys` for which this node is responsible. That is the node that
-  // set the TTL or, if it has gone, one primary of the whole cluster.
-  void publish_expired(Step& step, const std::vector<KeyspaceEvents::Expired>& keys);
-
-  // ---- Parts that the shard uses directly ----
-
-  Promises& promises() { return promises_; }
-  const CommandDispatcher& dispatcher() const { return dispatcher_; }
-  CommandAcknowledgements& acknowledgements() { return acknowledgements_; }
-  ReplicaReads& replica_reads() { return replica_reads_; }
-  BlockedClients& blocked_clients() { return blocked_clients_; }
-  SizeLimiter& size_limiter() { return size_limiter_; }
-  const SizeLimiter& size_limiter() const { return size_limiter_; }
-  const KeyLocks& key_locks() const { return key_locks_; }
-  const Election& election() const { return election_; }
-
- private:
   // Returns true if the command must be rejected because too many are in progress.
   bool is_overloaded(const CommandTask& task) const;
   // Tells the balancer if the command belongs to a sharded or slot database.
@@ -153,15 +155,18 @@ class CommandExecutor {
   // Retries the waiting commands: first those in the scheduler, then those in their lanes.
   void resume(Step& step, bool is_new_turn);
 
+  Host& host_;
   const PeerStates& peer_states_;
+  KeyspaceEvents& keyspace_events_;
   Router& router_;
   const std::size_t max_pending_;
   Instant resumed_at_{};  // The end of the last pause that notice_pause() has handled.
+  // How many of the turn's replies pass_query_replies() has checked.
+  std::size_t replies_seen_ = 0;
 
-  Election election_;
-  PrimaryBalancer balancer_;
-  Promises promises_;
-  Epochs epochs_;
+  Primaries primaries_;
+  PeerPubSub pubsub_;
+  TimeDebts debts_;
   CommandRunner runner_;
   CommandLanes lanes_;
   PeerCommands peer_commands_;
@@ -179,6 +184,8 @@ class CommandExecutor {
   CommandDispatcher dispatcher_;
   BlockedClients blocked_clients_;
   PrimaryHandOver hand_over_;
+  StrictCommands strict_commands_;
+  redis::Removals removals_;
 };
 
 }  // namespace kv

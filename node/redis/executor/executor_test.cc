@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include "node/coordinator/failover/timelines.h"
 #include "node/coordinator/testing/node_alone.h"
 #include "node/keyspace/index/stored_indexes.h"
 #include "node/keyspace/keyspace.h"
@@ -21,7 +20,7 @@
 namespace kv::executor_test {
 namespace {
 
-class CommandsTest : public testing::Test {
+class CommandsTest : public testing::Test, private RedisLayer::Host {
  protected:
   // This node is the second of three, each of which has every partition.
   CommandsTest() {
@@ -30,8 +29,8 @@ class CommandsTest : public testing::Test {
       const Partition partition{static_cast<std::uint16_t>(p)};
       storage::ReplicaState state;
       state.actor = Actor{p + 1};
-      replicas_.emplace(
-          partition, Replica(partition, std::move(state), {NodeIndex{0}, NodeIndex{2}}, &events_));
+      replicas_.try_emplace(partition, partition, std::move(state),
+                            std::vector{NodeIndex{0}, NodeIndex{2}}, &events_);
       keyspaces_.try_emplace(partition, replicas_.at(partition), &keyspace_events_, &cache_);
     }
     for (const std::uint16_t other : {0, 2})
@@ -82,9 +81,23 @@ class CommandsTest : public testing::Test {
   }
   std::string hear(NodeIndex from, Partition partition, const election::Body& said) {
     return with_step([&](Step& step) {
-      commands_.on_election(step, from, partition, {++messages_, said});
+      receive(step, from, partition, ElectionMessage{++messages_, said});
     });
   }
+  template <typename Body>
+  void receive(Step& step, NodeIndex from, Partition partition, Body body) {
+    Message message{partition, std::move(body)};
+    EXPECT_TRUE(commands_.handle(step, from, message));
+  }
+  // Starts a command that asks other replicas first, and answers its query with an empty clock.
+  void start_queried(Step& step, ClientCommand command) {
+    commands_.start(step, std::move(command));
+    ClientReadReply known;
+    known.id = std::exchange(query_, std::nullopt).value().id;
+    step.effects.replies.emplace_back(std::move(known));
+  }
+  void start_query(Step&, ClientGet query) override { query_ = std::move(query); }
+  void restart_replication(Step&, Partition) override {}
   // Both as the core does it.
   void peer_down(Step& step, NodeIndex peer) {
     router_.on_peer_down(step, peer);
@@ -92,13 +105,15 @@ class CommandsTest : public testing::Test {
   }
   void expire(Step& step) {
     router_.expire(step);
-    commands_.expire(step);
+    commands_.end_turn(step);
   }
   template <typename What>
   std::string with_step(What what) {
     effects_.clear();
     Step step{now_, {storage::View(engine_, effects_.batch), effects_.batch, now_.wall}, effects_};
     what(step);
+    commands_.finish_step(step);
+    commands_.flush(step);
     sim::append(std::move(step.outbox), left_);
     EXPECT_TRUE(engine_.commit(effects_.batch).ok());
     return effects_.replies.empty()
@@ -159,7 +174,6 @@ class CommandsTest : public testing::Test {
   KeyspaceEvents keyspace_events_;
   KeyCache cache_{64 << 10};
   Keyspaces keyspaces_;
-  LeafWatch& leaves_ = keyspace_events_.leaves;
   std::uint64_t messages_ = 1000;
   // A script is the name of a command, which is called with the script's arguments.
   const redis::RunScript run_script_ = [](const std::string& source, const redis::Args&,
@@ -171,19 +185,14 @@ class CommandsTest : public testing::Test {
   };
   Router router_{peer_states_, 1, 10};
   std::int64_t cpu_us_ = 0;
-  TimeDebts debts_{[this] { return cpu_us_ += 31'000; }};  // each reading is so much later
-  Timelines timelines_{peer_states_, replicas_, {}, 0, Rng(1)};
-  CommandExecutor commands_{peer_states_,
-                            replicas_,
-                            hlc_,
-                            leaves_,
-                            router_,
-                            debts_,
-                            timelines_,
-                            10,
-                            Rng(1),
-                            run_script_,
-                            {.leaves_at_once = 8}};
+  // Each reading of the processor time is 31 ms later.
+  const RedisOptions options_{.orders = {.leaves_at_once = 8},
+                              .run_script = run_script_,
+                              .cpu_clock = [this] { return cpu_us_ += 31'000; }};
+  std::optional<ClientGet> query_;  // The last one that a command has asked for.
+  CommandExecutor commands_{{*this, options_, peer_states_, replicas_, keyspace_events_, hlc_,
+                             router_,
+                             /*max_pending=*/10, /*page_bytes=*/0, /*seed=*/1}};
 };
 
 TEST_F(CommandsTest, AForwardedCommandNamesItsPayerAndBringsItsTimeBack) {
@@ -195,7 +204,7 @@ TEST_F(CommandsTest, AForwardedCommandNamesItsPayerAndBringsItsTimeBack) {
   });
   EXPECT_EQ(sent().payer, (Payer{7, 100}));
   const CommandReply reply{.request = sent().request, .reply = RedisReply::of(1), .busy_us = 5000};
-  EXPECT_EQ(with_step([&](Step& step) { commands_.on_reply(step, NodeIndex{0}, reply); }), "1");
+  EXPECT_EQ(with_step([&](Step& step) { receive(step, NodeIndex{0}, {}, reply); }), "1");
   EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).busy_us, 5000);
 }
 
@@ -205,8 +214,7 @@ TEST_F(CommandsTest, ThePrimaryBeginsNoScriptOfAPayerWhoOwesTime) {
   const auto run_for = [&](Payer payer) {
     CommandRequest request{{++messages_, 1000}, database_, {redis::kEval, key, "INCR", "0", key}};
     request.payer = payer;
-    with_step(
-        [&](Step& step) { commands_.on_request(step, NodeIndex{0}, partition_of(key), request); });
+    with_step([&](Step& step) { receive(step, NodeIndex{0}, partition_of(key), request); });
     return std::get<CommandReply>(left_.messages.back().message.body);
   };
   EXPECT_EQ(run_for({}).busy_us, 0);
@@ -222,7 +230,7 @@ TEST_F(CommandsTest, ThePrimaryBeginsNoScriptOfAPayerWhoOwesTime) {
     turns(1);
   }
   EXPECT_EQ(run_for({7, 100}).reply, RedisReply::of(5));
-  EXPECT_EQ(debts_.size(), 1) << "who has paid is forgotten";
+  EXPECT_EQ(commands_.indebted_users(), 1) << "who has paid is forgotten";
 }
 
 TEST_F(CommandsTest, EveryWriteOfAShardedDatabaseGoesToThePrimary) {
@@ -243,9 +251,11 @@ TEST_F(CommandsTest, TheCacheOfScriptsNeedsNoPrimaryAndNoAtomicRepair) {
   EXPECT_EQ(start({"GET", key}), "\"v\"");
   EXPECT_EQ(left_.pushes.size(), 1U);
   const Replica& replica = replicas_.at(partition_of(key));
-  EXPECT_FALSE(replica.has_transactional_keys());
-  EXPECT_FALSE(replica.is_transactional(layout::flush_key({PolicyKind::kRedis, database_}, 0)));
-  EXPECT_TRUE(replica.is_transactional(layout::flush_key({PolicyKind::kRedis, "redis0"}, 0)));
+  EXPECT_FALSE(replica.transactional().are_present());
+  EXPECT_FALSE(
+      replica.transactional().contains(layout::flush_key({PolicyKind::kRedis, database_}, 0)));
+  EXPECT_TRUE(
+      replica.transactional().contains(layout::flush_key({PolicyKind::kRedis, "redis0"}, 0)));
 }
 
 TEST_F(CommandsTest, NothingIsLeftOfAKeyThatWasAwaitedInVain) {
@@ -256,10 +266,10 @@ TEST_F(CommandsTest, NothingIsLeftOfAKeyThatWasAwaitedInVain) {
                              ClientControl::AwaitKey{{PolicyKind::kRedis, database_}, key, false}};
     EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, wait); }), "");
   }
-  EXPECT_EQ(leaves_.awaited(), 5U);
+  EXPECT_EQ(keyspace_events_.leaves.awaited(), 5U);
   now_.mono = after_ms(now_.mono, 100);
   EXPECT_EQ(with_step([&](Step& step) { expire(step); }), "0");
-  EXPECT_EQ(leaves_.awaited(), 0U);
+  EXPECT_EQ(keyspace_events_.leaves.awaited(), 0U);
 }
 
 TEST_F(CommandsTest, BlockedClientsTimeOutOneByOneAndAWriteWakesTheRest) {
@@ -275,10 +285,10 @@ TEST_F(CommandsTest, BlockedClientsTimeOutOneByOneAndAWriteWakesTheRest) {
   ASSERT_EQ(block(13, 5000), "");
   EXPECT_EQ(turns(1), std::vector<std::string>{"0"});
   ASSERT_EQ(start({"SET", "k", "v"}), "OK");
-  EXPECT_EQ(with_step([&](Step& step) { commands_.blocked_clients().wake(step); }), "1");
+  EXPECT_EQ(with_step([&](Step& step) { commands_.wake_blocked_clients(step); }), "1");
   ASSERT_EQ(effects_.replies.size(), 2U);
   EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies[0]).id, 13U);
-  EXPECT_EQ(commands_.blocked_clients().next_deadline(), kNever);
+  EXPECT_EQ(commands_.next_wake(), kNever);
 }
 
 TEST_F(CommandsTest, WhatDecidesIsCarriedOutByTheFirstReplicaThatIsAlive) {
@@ -287,7 +297,7 @@ TEST_F(CommandsTest, WhatDecidesIsCarriedOutByTheFirstReplicaThatIsAlive) {
   EXPECT_EQ(effects_.messages.at(0).to.front(), NodeIndex{0});
   const std::uint64_t request = sent().request;
   EXPECT_EQ(with_step([&](Step& step) {
-              commands_.on_reply(step, NodeIndex{0}, {request, RedisReply::of(7)});
+              receive(step, NodeIndex{0}, {}, CommandReply{request, RedisReply::of(7)});
             }),
             "7");
   peer_states_.up[0] = false;
@@ -330,7 +340,7 @@ TEST_F(CommandsTest, WhatAPrimaryRefusesGoesToTheNextOneOnceThereIsOne) {
        {failed(RedisFailure::kRefused, "not now"), RedisReply::error("TRYAGAIN not now")}) {
     start({"INCR", key});
     const CommandReply reply{sent().request, refusal};
-    EXPECT_EQ(with_step([&](Step& step) { commands_.on_reply(step, NodeIndex{0}, reply); }), "");
+    EXPECT_EQ(with_step([&](Step& step) { receive(step, NodeIndex{0}, {}, reply); }), "");
     hear(NodeIndex{2}, partition, election::Announcement{2});
     EXPECT_EQ(effects_.messages.at(0).to.front(), NodeIndex{2});
     hear(NodeIndex{2}, partition, election::Resignation{});
@@ -340,7 +350,7 @@ TEST_F(CommandsTest, WhatAPrimaryRefusesGoesToTheNextOneOnceThereIsOne) {
 TEST_F(CommandsTest, AScriptIsCarriedOutOnceWhateverItsErrorSays) {
   start({redis::kEval, key_decided_by(0), "", "0"});
   const CommandReply reply{sent().request, RedisReply::error("TRYAGAIN says the script")};
-  EXPECT_EQ(with_step([&](Step& step) { commands_.on_reply(step, NodeIndex{0}, reply); }),
+  EXPECT_EQ(with_step([&](Step& step) { receive(step, NodeIndex{0}, {}, reply); }),
             "TRYAGAIN says the script");
   EXPECT_EQ(commands_.pending(), 0U);
 }
@@ -408,18 +418,14 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
   const Partition partition = partition_of(key);
   ClientCommand set{1, partition, "redis0", {"SET", key, "v"}, after_ms(now_.mono, 100)};
   set.level = Level::kQuorum;
-  const auto start_queried = [&](Step& step) {
-    ClientReadReply known;
-    known.id = commands_.start(step, set).value().id;
-    commands_.on_query_reply(step, std::move(known));
-  };
-  EXPECT_EQ(with_step(start_queried), "");
+  const auto start_set = [&](Step& step) { start_queried(step, set); };
+  EXPECT_EQ(with_step(start_set), "");
   const Dot dot = left_.pushes.at(0).second.version.dot;
   EXPECT_EQ(with_step([&](Step& step) {
-              commands_.acknowledgements().on_confirmed(step, NodeIndex{2}, partition, Clock{dot});
+              commands_.on_confirmed(step, NodeIndex{2}, partition, Clock{dot}, false);
             }),
             "OK");
-  with_step(start_queried);
+  with_step(start_set);
   now_.mono = after_ms(now_.mono, 100);
   EXPECT_EQ(with_step([&](Step& step) { expire(step); }),
             "TIMEOUT the command was executed, but fewer replicas than QUORUM needs confirmed it "
@@ -444,17 +450,13 @@ TEST_F(CommandsTest, AtQuorumAReplicaCountsOnceItHasTheBaseOfASegmentToo) {
     ClientCommand command{1, partition, "redis0", {"APPEND", key, "x"}, after_ms(now_.mono, 100)};
     command.level = Level::kQuorum;
     left_.exchanges.clear();
-    with_step([&](Step& step) {
-      ClientReadReply known;
-      known.id = commands_.start(step, command).value().id;
-      commands_.on_query_reply(step, std::move(known));
-    });
+    with_step([&](Step& step) { start_queried(step, command); });
     return left_.pushes.back().second.version.dot;
   };
   const auto confirm = [&](std::uint16_t node, Dot dot) {
     replica.note_acknowledged(NodeIndex{node}, Clock{dot}, false);
     return with_step([&](Step& step) {
-      commands_.acknowledgements().on_confirmed(step, NodeIndex{node}, partition, Clock{dot});
+      commands_.on_confirmed(step, NodeIndex{node}, partition, Clock{dot}, false);
     });
   };
   EXPECT_EQ(confirm(2, append()), "");
@@ -471,7 +473,7 @@ TEST_F(CommandsTest, TheBasesOfAForwardedWriteReachItsClient) {
   const Clock bases{Dot{Actor{99}, 1}};
   start({"APPEND", key_decided_by(0), "x"});
   const CommandReply reply{sent().request, RedisReply::of(8193), {Actor{7}, 1}, 1, bases};
-  ASSERT_EQ(with_step([&](Step& step) { commands_.on_reply(step, NodeIndex{0}, reply); }), "8193");
+  ASSERT_EQ(with_step([&](Step& step) { receive(step, NodeIndex{0}, {}, reply); }), "8193");
   EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).bases, bases);
 }
 
@@ -482,15 +484,8 @@ TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
   start({"DEL", key});
   const auto at_quorum = [&](const char* name) {
     return after_agreeing(with_step([&](Step& step) {
-      ClientReadReply known;
-      known.id =
-          commands_
-              .start(
-                  step,
-                  {1, partition, "redis0", {name, key}, after_ms(now_.mono, 100), Level::kQuorum})
-              .value()
-              .id;
-      commands_.on_query_reply(step, std::move(known));
+      start_queried(
+          step, {1, partition, "redis0", {name, key}, after_ms(now_.mono, 100), Level::kQuorum});
     }));
   };
   EXPECT_EQ(at_quorum("RPOP"), "nil") << "an empty queue is polled without waiting";
@@ -501,7 +496,7 @@ TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
   EXPECT_EQ(at_quorum("DEL"), "");
   const Clock all = replicas_.at(partition).clock();
   EXPECT_EQ(with_step([&](Step& step) {
-              commands_.acknowledgements().on_confirmed(step, NodeIndex{2}, partition, all);
+              commands_.on_confirmed(step, NodeIndex{2}, partition, all, false);
             }),
             "0");
   EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).acks, 2U);
@@ -595,9 +590,8 @@ TEST_F(CommandsTest, TheQueryBeforeACommandWithoutAKeyIsWellFormed) {
     ClientCommand flush{
         ++id, partition_of("k"), "redis0", {redis::kFlush, key}, after_ms(now_.mono, 100)};
     flush.level = Level::kQuorum;
-    with_step([&](Step& step) {
-      EXPECT_TRUE(storage::is_storage_key(commands_.start(step, flush).value().key));
-    });
+    with_step([&](Step& step) { commands_.start(step, flush); });
+    EXPECT_TRUE(storage::is_storage_key(std::exchange(query_, std::nullopt).value().key));
   }
 }
 
@@ -609,20 +603,14 @@ TEST_F(CommandsTest, AReplicaCountsOnceItHasAllThatACommandWroteWhereThatWasAske
       1, partition, "redis0", {"HSET", key, "a", "1", "b", "2"}, after_ms(now_.mono, 100)};
   set.level = Level::kQuorum;
   set.durability = Durability::kDisk;
-  EXPECT_EQ(with_step([&](Step& step) {
-              ClientReadReply known;
-              known.id = commands_.start(step, set).value().id;
-              commands_.on_query_reply(step, std::move(known));
-            }),
-            "");
+  EXPECT_EQ(with_step([&](Step& step) { start_queried(step, set); }), "");
   ASSERT_GE(left_.pushes.size(), 2U);
   Clock all;
   for (const auto& push : left_.pushes) all.add(push.second.version.dot);
   const Clock first{left_.pushes.front().second.version.dot};
   const auto confirm = [&](std::uint16_t node, Partition of, const Clock& dots, bool durable) {
-    return with_step([&](Step& step) {
-      commands_.acknowledgements().on_confirmed(step, NodeIndex{node}, of, dots, durable);
-    });
+    return with_step(
+        [&](Step& step) { commands_.on_confirmed(step, NodeIndex{node}, of, dots, durable); });
   };
   const Partition other{static_cast<std::uint16_t>(partition.value == 0 ? 1 : 0)};
   EXPECT_EQ(confirm(0, partition, all, false), "");
@@ -638,8 +626,8 @@ TEST_F(CommandsTest, ARepeatedMessageIsCarriedOutOnce) {
   const std::string key = key_decided_by(1);
   const CommandRequest request{{5, 100}, "redis0", {"INCR", key}};
   for (int i = 0; i < 2; ++i)
-    after_agreeing(with_step(
-        [&](Step& step) { commands_.on_request(step, NodeIndex{0}, partition_of(key), request); }));
+    after_agreeing(
+        with_step([&](Step& step) { receive(step, NodeIndex{0}, partition_of(key), request); }));
   EXPECT_EQ(left_.messages.size(), 1U);
   EXPECT_EQ(start({"GET", key}), "\"1\"");
 }
@@ -763,7 +751,7 @@ TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughThePrimary
   CommandRequest request{{7, 1000}, database_, {"XREAD", "STREAMS", "s", "0"}};
   request.layout = BucketLayout::kSingle;
   const Partition partition = partition_of("s");
-  with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, request); });
+  with_step([&](Step& step) { receive(step, NodeIndex{2}, partition, request); });
   EXPECT_EQ(sent().args, request.args);
   peer_states_.up[0] = false;
   EXPECT_EQ(with_step([&](Step& step) { peer_down(step, NodeIndex{0}); }), "");
@@ -808,7 +796,7 @@ TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
 TEST_F(CommandsTest, OnAFullDiskOnlyDeletesAreTaken) {
   lead_all_partitions();
   start({"SET", "k", "v"});
-  commands_.set_low_disk("disk full");
+  commands_.set_low_disk("disk full", {});
   EXPECT_EQ(start({"SET", "k", "w"}), "MISCONF the node could not write: disk full");
   EXPECT_EQ(start({"GET", "k"}), "\"v\"");
   EXPECT_EQ(start({"DEL", "k"}), "1");

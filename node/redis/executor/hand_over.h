@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/coordinator/election.h"
+#include "node/primary/election.h"
 #include "node/redis/executor/acknowledgements.h"
 #include "node/redis/executor/key_locks.h"
 #include "node/redis/executor/routing/placement.h"

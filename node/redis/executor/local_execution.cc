@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/pubsub/publish.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/replicate.h"
 #include "node/redis/executor/traits.h"
@@ -68,7 +67,7 @@ bool LocalExecution::run_turn(Step& step, CommandTask& task, bool at_once) {
   push_deltas(step, replicas_, task, runner_.take_deltas(), needs_no_acks);
   if (task.level == Level::kOne && task.wrote.counter > 0 && is_script_or_exec(task))
     step.outbox.unfenced.push_back(partition);
-  publish(step, peer_states_, router_, partition, runner_.take_published());
+  pubsub_.publish(step, partition, runner_.take_published());
   if (!reply.has_value()) {
     task.progress.has_begun() ? KV_MARK(kLargeWritten) : KV_MARK(kLargeRead);
     return false;
@@ -137,7 +136,7 @@ void LocalExecution::try_in_empty(Step& step, const ClientCommand& command) {
     std::tie(tried.reply, tried.wrote) = debts_.timed(
         command.payer, step.now.mono, tried.busy_us,
         [&] { return runner_.try_in_empty(step.now, database_of(command), command.args); });
-    publish(step, peer_states_, router_, command.partition, runner_.take_published());
+    pubsub_.publish(step, command.partition, runner_.take_published());
   }
   step.effects.replies.push_back(std::move(tried));
 }

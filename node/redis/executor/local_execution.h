@@ -5,7 +5,6 @@
 // Not thread-safe: one shard owns it.
 #pragma once
 
-#include "node/coordinator/router.h"
 #include "node/redis/executor/acknowledgements.h"
 #include "node/redis/executor/key_locks.h"
 #include "node/redis/executor/replies.h"
@@ -16,20 +15,21 @@
 #include "node/redis/executor/size_limiter.h"
 #include "node/redis/executor/task.h"
 #include "node/redis/executor/time_debts.h"
+#include "node/redis/pubsub/peer_pubsub.h"
 
 namespace kv {
 
 class LocalExecution {
  public:
   // All arguments that are passed by reference must outlive this object.
-  LocalExecution(const PeerStates& peer_states, const Replicas& replicas, Router& router,
+  LocalExecution(const PeerStates& peer_states, const Replicas& replicas, PeerPubSub& pubsub,
                  TimeDebts& debts, CommandRunner& runner, const KeyLocks& key_locks,
                  SizeLimiter& size_limiter, CommandLanes& lanes, PeerCommands& peer_commands,
                  CommandReplies& replies, CommandAcknowledgements& acknowledgements,
                  ReplyPacing& pacing)
       : peer_states_(peer_states),
         replicas_(replicas),
-        router_(router),
+        pubsub_(pubsub),
         debts_(debts),
         runner_(runner),
         key_locks_(key_locks),
@@ -66,7 +66,7 @@ class LocalExecution {
 
   const PeerStates& peer_states_;
   const Replicas& replicas_;
-  Router& router_;
+  PeerPubSub& pubsub_;
   TimeDebts& debts_;
   CommandRunner& runner_;
   const KeyLocks& key_locks_;

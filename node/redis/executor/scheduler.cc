@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/failover/timelines.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/replicate.h"
 #include "node/redis/executor/traits.h"
@@ -28,7 +27,7 @@ constexpr std::int64_t kCheckMemoryUs = 1000;
 constexpr std::int64_t kPutOffMs = 1000;
 
 bool awaits_installation(const Replica& here, const ClientCommand& command) {
-  return here.is_installing() && uses_transactional_keys(command);
+  return here.transactional().is_installing() && uses_transactional_keys(command);
 }
 
 }  // namespace
@@ -103,7 +102,8 @@ void CommandScheduler::extend_deadline_during_repair(Instant now, Deferred& defe
   const auto here = replicas_.find(task.partition);
   // On a low disk the repair may never end.
   if (here != replicas_.end() && !execution_.is_low_on_disk() &&
-      (here->second.is_installing() || here->second.is_staging_nearby()))
+      (here->second.transactional().is_installing() ||
+       here->second.transactional().is_staging_nearby()))
     deferred.repair_seen_at = now;
   if (task.is_patient && placement_.is_fenced(task) && epochs_.awaits_repair(now, task.partition))
     deferred.repair_seen_at = now;

@@ -16,8 +16,9 @@
 #include <string>
 #include <utility>
 
-#include "node/coordinator/election.h"
-#include "node/coordinator/epochs.h"
+#include "node/primary/election.h"
+#include "node/primary/epochs.h"
+#include "node/primary/failover/timelines.h"
 #include "node/redis/executor/key_locks.h"
 #include "node/redis/executor/local_execution.h"
 #include "node/redis/executor/replies.h"
@@ -30,8 +31,6 @@
 #include "node/redis/executor/task.h"
 
 namespace kv {
-
-class Timelines;
 
 class CommandScheduler {
  public:

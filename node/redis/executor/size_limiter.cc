@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/coordinator/pubsub/publish.h"
 #include "node/keyspace/keyspace.h"
 #include "node/redis/executor/replicate.h"
 #include "node/redis/executor/traits.h"
@@ -143,7 +142,7 @@ bool SizeLimiter::evict(Step& step, Partition partition, const storage::Bucket& 
   runner_.set_grant("");
   const auto reply = runner_.run(step, partition, database, task.args, task.progress, true);
   push_deltas(step, replicas_, task, runner_.take_deltas(), true);
-  publish(step, peer_states_, router_, partition, runner_.take_published());
+  pubsub_.publish(step, partition, runner_.take_published());
   return reply.has_value() && !reply->is_error() && reply->number > 0;
 }
 

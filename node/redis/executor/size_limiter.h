@@ -14,14 +14,15 @@
 #include <string>
 #include <string_view>
 
-#include "node/coordinator/election.h"
 #include "node/coordinator/router.h"
 #include "node/keyspace/leaf_watch.h"
+#include "node/primary/election.h"
 #include "node/redis/eviction/database_sizes.h"
 #include "node/redis/executor/key_locks.h"
 #include "node/redis/executor/routing/placement.h"
 #include "node/redis/executor/runner/runner.h"
 #include "node/redis/executor/task.h"
+#include "node/redis/pubsub/peer_pubsub.h"
 
 namespace kv {
 
@@ -29,11 +30,12 @@ class SizeLimiter {
  public:
   // All arguments must outlive this object.
   SizeLimiter(const PeerStates& peer_states, const Replicas& replicas, LeafWatch& leaves,
-              Router& router, Election& election, CommandPlacement& placement,
+              Router& router, PeerPubSub& pubsub, Election& election, CommandPlacement& placement,
               const KeyLocks& key_locks, CommandRunner& runner)
       : peer_states_(peer_states),
         replicas_(replicas),
         router_(router),
+        pubsub_(pubsub),
         election_(election),
         placement_(placement),
         key_locks_(key_locks),
@@ -98,6 +100,7 @@ class SizeLimiter {
   const PeerStates& peer_states_;
   const Replicas& replicas_;
   Router& router_;
+  PeerPubSub& pubsub_;
   Election& election_;
   CommandPlacement& placement_;
   const KeyLocks& key_locks_;

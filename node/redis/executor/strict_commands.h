@@ -10,6 +10,7 @@
 
 #include "node/redis/executor/runner/runner.h"
 #include "node/redis/executor/time_debts.h"
+#include "node/redis/pubsub/peer_pubsub.h"
 #include "node/storage/memory_engine.h"
 #include "node/strict/commands.h"
 
@@ -25,13 +26,14 @@ class StrictCommands final : public strict::Commands {
   // All arguments that are passed by reference must outlive this object.
   StrictCommands(const PeerStates& peer_states, TimeDebts& debts, Rng rng,
                  redis::RunScript run_script, const redis::WantsKeyEvents& wants_key_events,
-                 SizeLimiter& size_limiter)
+                 SizeLimiter& size_limiter, PeerPubSub& pubsub)
       : peer_states_(peer_states),
         debts_(debts),
         rng_(rng),
         run_script_(debts.limited(std::move(run_script))),
         wants_key_events_(wants_key_events),
-        size_limiter_(size_limiter) {}
+        size_limiter_(size_limiter),
+        pubsub_(pubsub) {}
 
   absl::StatusOr<StrictOperation> operation_of(ClientCommand command) const override;
   bool writes(const redis::Args& args) const override { return is_write(args); }
@@ -44,6 +46,9 @@ class StrictCommands final : public strict::Commands {
   StrictResult run(Instant mono, const StrictOperation& operation, strict::Draft& draft,
                    strict::Publications& published) override;
   void tell_expired(const std::string& storage_key, strict::Publications& published) const override;
+  void publish(Step& step, Partition partition, strict::Publications published) override {
+    pubsub_.publish(step, partition, std::move(published));
+  }
   RedisReply error_of(const WriteResult& result) const override;
 
  private:
@@ -56,6 +61,7 @@ class StrictCommands final : public strict::Commands {
   const redis::RunScript run_script_;
   const redis::WantsKeyEvents& wants_key_events_;
   SizeLimiter& size_limiter_;
+  PeerPubSub& pubsub_;
   const storage::MemoryEngine empty_;
 };
 

@@ -48,7 +48,7 @@ struct CommandTask : ClientCommand {
   // ---- Execution, which may take several turns ----
 
   CommandRunner::Progress progress{};
-  // The epoch in which the command runs, or 0 if it is not fenced (node/coordinator/epochs.h).
+  // The epoch in which the command runs, or 0 if it is not fenced (node/primary/epochs.h).
   Epoch epoch = 0;
   Clock dots{};  // The writes that must be acknowledged before the reply.
   Dot wrote{};   // The command's latest write.

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "node/base/limits.h"
-#include "node/coordinator/scans/scan_visible.h"
+#include "node/keyspace/scan_visible.h"
 #include "node/runtime/shard/clock.h"
 #include "node/service/convert.h"
 

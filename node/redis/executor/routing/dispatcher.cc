@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/coordinator/offered_clock.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/traits.h"
+#include "node/replica/offered_clock.h"
 
 namespace kv {
 namespace {

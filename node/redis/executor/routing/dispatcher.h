@@ -12,8 +12,8 @@
 #include <optional>
 #include <utility>
 
-#include "node/coordinator/election.h"
 #include "node/coordinator/router.h"
+#include "node/primary/election.h"
 #include "node/redis/executor/replies.h"
 #include "node/redis/executor/routing/forwarder.h"
 #include "node/redis/executor/routing/lanes.h"

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "node/coordinator/election.h"
 #include "node/coordinator/router.h"
+#include "node/primary/election.h"
 #include "node/redis/executor/replies.h"
 #include "node/redis/executor/routing/lanes.h"
 #include "node/redis/executor/routing/peer_commands.h"

@@ -27,7 +27,7 @@ bool CommandPlacement::may_write_here(const Step& step, Partition partition) con
 
 bool CommandPlacement::is_installing(Partition partition) const {
   const auto here = replicas_.find(partition);
-  return here != replicas_.end() && here->second.is_installing();
+  return here != replicas_.end() && here->second.transactional().is_installing();
 }
 
 bool CommandPlacement::may_run_here(const Step& step, const CommandTask& task) const {

@@ -1,6 +1,6 @@
 // CommandPlacement decides which node may execute a Redis command.
 //
-// Commands run at the primary of their partition (node/coordinator/election.h). Reads that may be stale
+// Commands run at the primary of their partition (node/primary/election.h). Reads that may be stale
 // run at this node's replica, or at the nearest one.
 //
 // Each region has its own primary. A command runs in its client's region, unless that region has no
@@ -18,8 +18,8 @@
 #include <string_view>
 #include <utility>
 
-#include "node/coordinator/election.h"
 #include "node/coordinator/router.h"
+#include "node/primary/election.h"
 #include "node/redis/executor/task.h"
 
 namespace kv {
@@ -54,7 +54,7 @@ class CommandPlacement {
                                        bool may_be_far, bool needs_majority = false);
   // Returns the primary for this command, in the same way.
   std::optional<NodeIndex> primary_for(Step& step, const CommandTask& task);
-  // Returns true if the command must run in an epoch (node/coordinator/epochs.h).
+  // Returns true if the command must run in an epoch (node/primary/epochs.h).
   bool is_fenced(const CommandTask& task) const {
     return task.level != Level::kOne && task.needs_primary &&
            peer_states_.ring.format() >= kOrderFormat;

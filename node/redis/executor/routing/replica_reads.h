@@ -18,8 +18,8 @@
 #include <optional>
 #include <vector>
 
-#include "node/coordinator/election.h"
 #include "node/coordinator/router.h"
+#include "node/primary/election.h"
 #include "node/redis/executor/local_execution.h"
 #include "node/redis/executor/reply_pacing.h"
 #include "node/redis/executor/routing/lanes.h"
