@@ -2,7 +2,7 @@ kv_library(kv_redis_server
            SRCS calls.cc client.cc client_list.cc connection.cc resp.cc server.cc
                 auth/login.cc auth/needs.cc auth/password_file.cc auth/user_commands.cc
                 blocking/blocked_command.cc blocking/client_blocking.cc blocking/wait_commands.cc
-                cluster/cluster_commands.cc cluster/node_questions.cc cluster/primaries.cc cluster/sentinel_commands.cc cluster/slot_checks.cc cluster/slot_map.cc cluster/slot_owners.cc
+                cluster/cluster_commands.cc cluster/node_questions.cc cluster/primary_finder.cc cluster/sentinel_commands.cc cluster/slot_checks.cc cluster/slot_map.cc cluster/slot_owners.cc
                 commands/client_commands.cc commands/connection_commands.cc commands/dispatcher.cc commands/handlers.cc commands/server_commands.cc commands/unknown_commands.cc
                 database/cursors.cc database/keyspace_commands.cc database/limit_commands.cc database/multi_key_commands.cc database/object_commands.cc database/selected_database.cc
                 diagnostics/command_counts.cc diagnostics/command_log.cc diagnostics/diagnostic_commands.cc diagnostics/info_command.cc diagnostics/introspection_commands.cc diagnostics/recent_counts.cc diagnostics/sent_commands.cc diagnostics/slow_log.cc

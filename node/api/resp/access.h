@@ -16,7 +16,7 @@
 #include "node/api/resp/blocking/queues.h"
 #include "node/api/resp/calls.h"
 #include "node/api/resp/client_list.h"
-#include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/cluster/primary_finder.h"
 #include "node/api/resp/cluster/slot_owners.h"
 #include "node/api/resp/database/cursors.h"
 #include "node/api/resp/diagnostics/command_counts.h"
@@ -41,7 +41,7 @@ struct RedisAccess {
   RedisCalls::Nodes nodes;
   PubSub& pubsub;
   Subscribers subscribers{pubsub};
-  Primaries primaries{nodes.ring, pubsub};
+  PrimaryFinder primaries{nodes.ring, pubsub};
   SlotOwners slot_owners{nodes.buckets};  // Only used in cluster mode.
   ScriptCache scripts{};
   FunctionStore functions{};

@@ -16,7 +16,7 @@
 #include "node/base/mutex.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/messages/redis_failure.h"
-#include "node/redis/executor/executor.h"
+#include "node/redis/executor/traits.h"
 #include "node/redis/key/names.h"
 #include "node/redis/parts.h"
 #include "node/redis/table/grant.h"

@@ -235,7 +235,7 @@ void RedisServer::Impl::tick() {
   measure_rate();
   if (access.primaries.is_watched() && !is_finding_primary.exchange(true))
     access.primaries.find(*calls, 0,
-                          [this, life](const Primaries::Node&) { is_finding_primary = false; });
+                          [this, life](const PrimaryFinder::Node&) { is_finding_primary = false; });
   access.after(kTick, [this] { tick(); });
 }
 

@@ -27,7 +27,7 @@ class RedisServer {
     Level level = Level::kOne;                // of clients that choose none
     Durability durability = Durability::kOs;  // of a write, before it is acknowledged
     std::function<bool()> is_member{};        // of the cluster; none: it always is
-    Primaries::Options failover{};
+    PrimaryFinder::Options failover{};
     RedisMode mode = RedisMode::kStandalone;
     // Whether this process was paused until a moment ago; none: it never is.
     std::function<bool()> was_paused{};

@@ -17,7 +17,7 @@
 #include "node/api/resp/access.h"
 #include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
-#include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/cluster/primary_finder.h"
 #include "node/api/resp/cluster/sentinel_commands.h"
 #include "node/api/resp/cluster/slot_checks.h"
 #include "node/api/resp/cluster/slot_map.h"
@@ -37,8 +37,8 @@ using Done = RedisCalls::Done;
 
 // The cluster as clients are shown it.
 struct ShownCluster {
-  std::vector<std::vector<Primaries::Node>> shards;  // Each begins with its master.
-  std::vector<SlotMap::Range> ranges;                // Their owners are indexes into `shards`.
+  std::vector<std::vector<PrimaryFinder::Node>> shards;  // Each begins with its master.
+  std::vector<SlotMap::Range> ranges;                    // Their owners are indexes into `shards`.
   std::uint64_t epoch = 1;
 
   std::vector<SlotMap::Range> ranges_of(std::size_t shard) const {
@@ -51,15 +51,15 @@ struct ShownCluster {
 ShownCluster shard_for_each_node(const SlotOwners& owners) {
   const std::shared_ptr<const SlotMap> map = owners.map();
   ShownCluster cluster{{}, map->ranges(), owners.epoch()};
-  for (const Primaries::Node& node : map->nodes()) cluster.shards.emplace_back(1, node);
+  for (const PrimaryFinder::Node& node : map->nodes()) cluster.shards.emplace_back(1, node);
   return cluster;
 }
 
-ShownCluster one_shard(const Primaries& primaries, const Primaries::Node& master) {
+ShownCluster one_shard(const PrimaryFinder& primaries, const PrimaryFinder::Node& master) {
   ShownCluster cluster;
   cluster.ranges.push_back({0, kHashSlots - 1, 0});
-  std::vector<Primaries::Node>& nodes = cluster.shards.emplace_back(1, master);
-  for (const Primaries::Node& node : primaries.near())
+  std::vector<PrimaryFinder::Node>& nodes = cluster.shards.emplace_back(1, master);
+  for (const PrimaryFinder::Node& node : primaries.near())
     if (node.name != master.name) nodes.push_back(node);
   return cluster;
 }
@@ -67,7 +67,7 @@ ShownCluster one_shard(const Primaries& primaries, const Primaries::Node& master
 Task<ShownCluster> shown_cluster(RedisClient& client) {
   const bool has_slots = co_await sees_slot_owners(client);
   if (has_slots) co_return shard_for_each_node(client.access().slot_owners);
-  const Primaries::Node master = co_await reported_master(client);
+  const PrimaryFinder::Node master = co_await reported_master(client);
   co_return one_shard(client.access().primaries, master);
 }
 
@@ -80,7 +80,7 @@ RedisReply cluster_slots(const ShownCluster& cluster) {
   RedisReply all = array_reply();
   for (const SlotMap::Range& range : cluster.ranges) {
     RedisReply& entry = all.items.emplace_back(array_reply(range.first, range.last));
-    for (const Primaries::Node& node : cluster.shards[range.owner])
+    for (const PrimaryFinder::Node& node : cluster.shards[range.owner])
       if (node.is_reachable)
         entry.items.push_back(array_reply(node.host, node.port, node.id(), map_reply()));
   }
@@ -95,7 +95,7 @@ RedisReply cluster_shards(const ShownCluster& cluster) {
       for (const std::int64_t slot : {range.first, range.last})
         slots.items.push_back(RedisReply::of(slot));
     RedisReply nodes = array_reply();
-    for (const Primaries::Node& node : cluster.shards[shard])
+    for (const PrimaryFinder::Node& node : cluster.shards[shard])
       nodes.items.push_back(
           map_reply("id", node.id(), "port", node.port, "ip", node.host, "endpoint", node.host,
                     "role", nodes.items.empty() ? "master" : "replica", "replication-offset", 0,
@@ -111,8 +111,8 @@ RedisReply cluster_nodes(const ShownCluster& cluster) {
     std::string slots;
     for (const SlotMap::Range& range : cluster.ranges_of(shard))
       absl::StrAppend(&slots, " ", range.first, "-", range.last);
-    const Primaries::Node& master = cluster.shards[shard].front();
-    for (const Primaries::Node& node : cluster.shards[shard]) {
+    const PrimaryFinder::Node& master = cluster.shards[shard].front();
+    for (const PrimaryFinder::Node& node : cluster.shards[shard]) {
       const bool is_master = &node == &master;
       absl::StrAppend(&lines, node.id(), " ", node.host, ":", node.port, "@0 ",
                       node.is_self ? "myself," : "", is_master ? "master" : "slave",

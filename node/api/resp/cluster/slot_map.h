@@ -12,14 +12,14 @@
 #include <cstdint>
 #include <vector>
 
-#include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/cluster/primary_finder.h"
 #include "node/ring/ring.h"
 
 namespace kv {
 
 class SlotMap {
  public:
-  using Node = Primaries::Node;
+  using Node = PrimaryFinder::Node;
   struct Range {
     std::int64_t first = 0;
     std::int64_t last = 0;

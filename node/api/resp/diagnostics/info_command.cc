@@ -18,7 +18,7 @@
 #include "node/api/resp/auth/login.h"
 #include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
-#include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/cluster/primary_finder.h"
 #include "node/api/resp/cluster/sentinel_commands.h"
 #include "node/api/resp/commands/handlers.h"
 #include "node/api/resp/database/limit_commands.h"
@@ -179,7 +179,7 @@ std::string budget_lines(RedisClient& client) {
   return lines;
 }
 
-std::string replication_section(RedisClient& client, const Primaries::Node& master) {
+std::string replication_section(RedisClient& client, const PrimaryFinder::Node& master) {
   std::string lines =
       master.is_self
           ? "role:master\r\n"
@@ -199,7 +199,7 @@ Task<RedisReply> collect_info(RedisClient& client, Args args) {
   const redis::SizeLimit limit = selected_size_limit(client);
   DatabaseUsage usage;
   if (text.wants("memory") || text.wants("stats")) usage = co_await usage_for_info(client, limit);
-  Primaries::Node master;
+  PrimaryFinder::Node master;
   if (text.wants("replication")) master = co_await reported_master(client);
   RedisCalls::Counts counts;
   // The recent counts follow the node's mode, in which they may cover only its own slots.

@@ -15,7 +15,7 @@
 
 namespace kv {
 
-class Primaries {
+class PrimaryFinder {
  public:
   static constexpr char kUsualName[] = "mymaster";
 
@@ -37,7 +37,7 @@ class Primaries {
   };
 
   // Both outlive it.
-  Primaries(const Ring& ring, const PubSub& pubsub) : ring_(ring), pubsub_(pubsub) {}
+  PrimaryFinder(const Ring& ring, const PubSub& pubsub) : ring_(ring), pubsub_(pubsub) {}
   void start(Options options);
 
   // This node if there is no primary, or its address is not known: any node takes any command.

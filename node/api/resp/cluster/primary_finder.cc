@@ -1,4 +1,4 @@
-#include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/cluster/primary_finder.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,9 +9,9 @@
 
 namespace kv {
 
-std::string Primaries::Node::id() const { return sha1_of(name); }
+std::string PrimaryFinder::Node::id() const { return sha1_of(name); }
 
-void Primaries::start(Options options) {
+void PrimaryFinder::start(Options options) {
   options_ = std::move(options);
   const MutexLock lock(mutex_);
   for (std::string& name : listed_names()) names_.insert(std::move(name));
@@ -19,7 +19,8 @@ void Primaries::start(Options options) {
 
 // A sharded or strict database has no single primary. Its clients are sent where it would be, so that
 // all nodes name the same one.
-void Primaries::find(const RedisCalls& calls, int database, std::function<void(const Node&)> done) {
+void PrimaryFinder::find(const RedisCalls& calls, int database,
+                         std::function<void(const Node&)> done) {
   storage::Bucket bucket{PolicyKind::kRedis, redis_database(database)};
   bucket.layout = BucketLayout::kSingle;
   calls.find_primary(bucket, [this, database, done = std::move(done)](const RedisReply& name) {
@@ -30,7 +31,7 @@ void Primaries::find(const RedisCalls& calls, int database, std::function<void(c
   });
 }
 
-Primaries::Node Primaries::node(const std::string& name) const {
+PrimaryFinder::Node PrimaryFinder::node(const std::string& name) const {
   Node found{.name = name, .is_self = name == options_.self};
   if (!options_.address_of) return found;
   if (const auto address = split_address(options_.address_of(found.is_self ? "" : name))) {
@@ -40,7 +41,7 @@ Primaries::Node Primaries::node(const std::string& name) const {
   return found;
 }
 
-std::vector<Primaries::Node> Primaries::near() const {
+std::vector<PrimaryFinder::Node> PrimaryFinder::near() const {
   const Ring now(ring_);  // one version
   const std::optional<NodeIndex> here = now.find(options_.self);
   std::vector<Node> all;
@@ -54,7 +55,7 @@ std::vector<Primaries::Node> Primaries::near() const {
   return all;
 }
 
-std::vector<Primaries::Node> Primaries::masters() const {
+std::vector<PrimaryFinder::Node> PrimaryFinder::masters() const {
   std::vector<Node> all = near();
   if (all.empty()) return {self()};
   // A node that was removed from the cluster has no links, and must still send its clients there.
@@ -63,12 +64,12 @@ std::vector<Primaries::Node> Primaries::masters() const {
   return all;
 }
 
-std::vector<std::string> Primaries::listed_names() const {
+std::vector<std::string> PrimaryFinder::listed_names() const {
   if (options_.master_name.empty() || options_.master_name == kUsualName) return {kUsualName};
   return {kUsualName, options_.master_name};
 }
 
-void Primaries::note_name(const std::string& name) {
+void PrimaryFinder::note_name(const std::string& name) {
   constexpr std::size_t kMostNames = 64;
   constexpr std::size_t kLongestName = 128;
   was_asked_ = true;
@@ -79,12 +80,12 @@ void Primaries::note_name(const std::string& name) {
 }
 
 // A subscriber of * does not expect these messages, unless Sentinel is in use.
-bool Primaries::is_watched() const {
+bool PrimaryFinder::is_watched() const {
   return pubsub_.subscribers(redis::kSwitchMasterChannel) > 0 ||
          (was_asked_ && pubsub_.count(PubSub::kPattern) > 0);
 }
 
-void Primaries::announce(const Node& primary) {
+void PrimaryFinder::announce(const Node& primary) {
   const MutexLock lock(mutex_);
   const Node last = std::exchange(last_, primary);
   if (last.host.empty() || last.name == primary.name || !is_watched()) return;
