@@ -482,7 +482,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   auto decision = decide(tx, write, *stored, observed);
   if (!decision.ok()) return decision.status();
   Delta delta = make_version(tx, hlc, write, *stored, *decision);
-  store(tx, write, *stored, observed, decision->amount, delta);
+  store(tx, write, *stored, observed, *decision, delta);
   return delta;
 }
 
@@ -526,7 +526,7 @@ absl::StatusOr<Replica::Decision> Replica::decide(const Transaction& tx, KeyWrit
   if (!spared.empty()) change->context = change->context.minus(spared);
   for (const Version& version : current.versions)
     if (has_expired(version)) change->context.add(version.dot);
-  return Decision{dot, *std::move(change), amount};
+  return Decision{policy, dot, *std::move(change), amount};
 }
 
 Delta Replica::make_version(const Transaction& tx, HlcClock& hlc, KeyWrite& write,
@@ -556,10 +556,10 @@ Delta Replica::make_version(const Transaction& tx, HlcClock& hlc, KeyWrite& writ
 }
 
 void Replica::store(Transaction& tx, const KeyWrite& write, const Object& stored,
-                    const ObservedKey* observed, std::int64_t amount, Delta& delta) {
+                    const ObservedKey* observed, const Decision& decision, Delta& delta) {
   const std::string& key = delta.key;
-  const Dot dot = delta.version.dot;
-  const Policy& policy = storage::policy_of(key);
+  const Dot dot = decision.dot;
+  const Policy& policy = decision.policy;
   // A replica in the same state may copy the write without reading. Earlier releases would copy it
   // without recording its request id.
   std::optional<std::uint64_t> copy_state;
@@ -584,7 +584,7 @@ void Replica::store(Transaction& tx, const KeyWrite& write, const Object& stored
   RequestOfWrite requests;
   if (delta.request.has_value()) {
     requests.push_back(record_of_latest(*delta.request, dot, delta.version.hlc, delta.attempt));
-    requests.back().amount = amount;
+    requests.back().amount = decision.amount;
   }
   if (transactional_.contains(key)) delta.predecessors = transactional_.begin_local_write();
   mark_processed(tx.batch, key, Clock{dot}, perishables_of(after), requests);

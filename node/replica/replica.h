@@ -307,6 +307,7 @@ class Replica {
  private:
   // What a write's condition and policy have allowed.
   struct Decision {
+    const Policy& policy;
     Dot dot;
     Change change;        // Its context has all that the write supersedes.
     std::int64_t amount;  // What the write adds to a counter, or 0.
@@ -319,7 +320,7 @@ class Replica {
   Delta make_version(const Transaction& tx, HlcClock& hlc, KeyWrite& write, const Object& stored,
                      Decision& decision) const;
   void store(Transaction& tx, const KeyWrite& write, const Object& stored,
-             const ObservedKey* observed, std::int64_t amount, Delta& delta);
+             const ObservedKey* observed, const Decision& decision, Delta& delta);
 
   // The only function that changes an object. It updates the counts and indexes, notifies the
   // observer, and puts the record into the batch. Returns the observer's hint.
