@@ -1,4 +1,4 @@
-# Instructions of all three nodes for a replicated SET, HSET and job (three_cores.cc), beside those that are recorded.
+# Instructions of all three nodes for a put, a get, a SET, an HSET and a job (three_cores.cc), beside those that are recorded.
 # Sourced after lib.sh.
 # shellcheck shell=bash disable=SC2154
 
@@ -21,19 +21,19 @@ instructions() {
   command -v valgrind >/dev/null || die "counting instructions needs valgrind: run scripts/setup bench"
   [[ -x $tools/three_cores ]] || die "there is no $tools/three_cores: build the target three_cores"
   : >"$counts"
-  for each in set:1024 hset:512 job:128; do
+  for each in put-one:4096 put-quorum:4096 get-one:2048 get-quorum:2048 set:1024 hset:512 job:128; do
     say "instructions: ${each%:*}"
     count=$(instructions_of "${each%:*}" "${each#*:}") || exit 1
     printf '%s\t%s\n' "${each%:*}" "$count" >>"$counts"
   done
   say "Written: $out/callgrind.*, for callgrind_annotate --inclusive=yes"
   awk -F '\t' '
-    BEGIN { printf "%-5s %12s %12s %9s\n", "", "instructions", "recorded", "change" }
+    BEGIN { printf "%-10s %12s %12s %9s\n", "", "instructions", "recorded", "change" }
     NR == FNR { recorded[$1] = $2; next }
-    !($1 in recorded) { printf "%-5s %12d %12s\n", $1, $2, "none"; failed = 1; next }
+    !($1 in recorded) { printf "%-10s %12d %12s\n", $1, $2, "none"; failed = 1; next }
     {
       change = ($2 / recorded[$1] - 1) * 100
-      printf "%-5s %12d %12d %+7.1f %%\n", $1, $2, recorded[$1], change
+      printf "%-10s %12d %12d %+7.1f %%\n", $1, $2, recorded[$1], change
       if (change > 5) failed = 1
     }
     END { exit failed }' "$recorded_counts" "$counts" || holds=false

@@ -1,9 +1,10 @@
-// Usage: three_cores set|hset|job OPERATIONS DIRECTORY
+// Usage: three_cores LOAD OPERATIONS DIRECTORY
 //
 // Three cores with RocksDB and the message codec, in one thread and in simulated time, so that each
-// run does the same work. Clients ask the primary, in groups of 32. `scripts/bench instructions`
-// counts what happens inside measured(): the operations, their replication and garbage collection.
-// Sockets, the Redis protocol and RocksDB's own threads are not in it.
+// run does the same work. Requests arrive in groups of 32: Redis commands at the primary of one partition,
+// puts and gets at all three nodes and for 64 partitions. `scripts/bench instructions` counts what happens
+// inside measured(): the operations, their replication and garbage collection. Sockets, the protocols of
+// clients and RocksDB's own threads are not in it.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -21,6 +22,7 @@
 #include "node/api/resp/calls.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
+#include "node/coordinator/request_id.h"
 #include "node/core/core.h"
 #include "node/messages/message_codec.h"
 #include "node/redis/scripts.h"
@@ -48,6 +50,8 @@ constexpr std::int64_t kGroupMs = 2;
 constexpr std::size_t kWarmUpGroups = 4;
 // Enough to elect a primary, and for garbage collection to finish.
 constexpr std::int64_t kRestMs = 5000;
+// Shorter than that rest, so that the count includes the expiry of request ids.
+constexpr std::int64_t kShortRequestWindowMs = 1000;
 constexpr std::int64_t kStartWallMs = 1'800'000'000'000;
 constexpr std::uint64_t kKeys = 100'000;
 
@@ -59,10 +63,10 @@ T checked(absl::StatusOr<T> result) {
   return *std::move(result);
 }
 
-// No setting depends on the machine. The database is in one partition: with few others, the rest
-// at the end costs next to nothing. Nothing listens at the addresses.
-Config configuration() {
-  std::string text = "cluster = 'bench'\npartitions = 2\n[server]\nshards = 1\n";
+// No setting depends on the machine. Nothing listens at the addresses.
+Config configuration(int partitions) {
+  std::string text =
+      absl::StrCat("cluster = 'bench'\npartitions = ", partitions, "\n[server]\nshards = 1\n");
   absl::StrAppend(&text, "[storage]\nblock_cache_bytes = '256MiB'\n");
   for (int i = 0; i < kNodes; ++i)
     absl::StrAppend(&text, "[[node]]\nid = 'n", i, "'\nclient = '127.0.0.1:1", i,
@@ -82,6 +86,7 @@ struct Node {
     CoreOptions of_core = shard_options(options, rings.latest(), 0).core;
     of_core.key_cache_bytes = memory.key_cache;
     of_core.format = kLatestFormat;  // as in a new directory
+    of_core.requests.window_ms = kShortRequestWindowMs;
     of_core.run_script =
         scripts::charged_to(MemoryBudget::unlimited(), scripts::memory_of_script(std::nullopt));
     core.emplace(of_core, rings.latest(), self, *engine, Rng(self.value + 1));
@@ -97,9 +102,9 @@ struct Node {
 
 class ThreeCores {
  public:
-  explicit ThreeCores(const std::string& directory) {
+  ThreeCores(const std::string& directory, int partitions) {
     ServerOptions options;
-    options.config = configuration();
+    options.config = configuration(partitions);
     for (std::uint16_t i = 0; i < kNodes; ++i) {
       options.node = absl::StrCat("n", i);
       options.data_dir = absl::StrCat(directory, "/", options.node);
@@ -110,47 +115,37 @@ class ThreeCores {
         nodes_[i]->inbox.emplace_back(WallHeard{NodeIndex{peer}, own_wall(now())});
       }
     }
-    database_.layout = BucketLayout::kSingle;
-    const std::string key = storage::leaves_under(database_, "k", {}).from;
-    partition_ = nodes_[0]->rings.latest().partition_of(storage::placement_of(key), 0);
     rest();
     for (const auto& node : nodes_)
       KV_CHECK(node->core->ring().format() == kLatestFormat,
                "the cluster has voted for the latest format");
-    run({{"SET", "first", "1"}});
-    primary_ = replies_.begin()->second.at;
   }
 
-  // Each command is of another connection, and all share a commit. None may fail.
-  std::vector<RedisReply> run(std::vector<Args> commands) {
-    replies_.clear();
-    std::uint64_t connection = 0;
-    for (Args& args : commands) {
-      ClientCommand command;
-      command.id = ++last_id_;
-      command.partition = partition_;
-      command.database = database_.name;
-      command.args = std::move(args);
-      command.deadline = after_ms(time_, kRedisPatienceMs);
-      command.layout = BucketLayout::kSingle;
-      command.connection = ++connection;
-      command.is_patient = true;
-      command.wanted_until = after_ms(time_, kDefaultDeadlineMs);
-      nodes_[primary_.value]->inbox.emplace_back(std::move(command));
-    }
-    const Instant deadline = after_ms(time_, kRedisPatienceMs);
-    while (replies_.size() < commands.size()) {
-      KV_CHECK(time_ < deadline, "every command is answered");
+  const Ring& ring() const { return nodes_[0]->rings.latest(); }
+
+  // Queues a request at a node. All requests that are queued there share a commit.
+  template <typename Request>
+  void submit(NodeIndex at, Request request, std::int64_t timeout_ms) {
+    request.id = ++last_id_;
+    request.deadline = from_now(timeout_ms);
+    nodes_[at.value]->inbox.emplace_back(std::move(request));
+    ++submitted_;
+  }
+  // Runs until all queued requests are answered, and returns the replies in the order of the requests.
+  template <typename Reply>
+  std::vector<Reply> answers() {
+    const Instant deadline = from_now(kRedisPatienceMs);
+    while (replies_.size() < submitted_) {
+      KV_CHECK(time_ < deadline, "every request is answered");
       pass(kGroupMs);
     }
-    std::vector<RedisReply> replies;
-    replies.reserve(replies_.size());
-    for (auto& [id, answer] : replies_) {
-      KV_CHECK(!answer.reply.is_error(), answer.reply.text.c_str());
-      replies.push_back(std::move(answer.reply));
-    }
+    std::vector<Reply> replies;
+    replies.reserve(std::exchange(submitted_, 0));
+    for (auto& [id, reply] : replies_) replies.push_back(std::get<Reply>(std::move(reply)));
+    replies_.clear();
     return replies;
   }
+  Instant from_now(std::int64_t ms) const { return after_ms(time_, ms); }
 
   void rest() { pass(kRestMs); }
 
@@ -164,7 +159,9 @@ class ThreeCores {
     };
     for (const auto& node : nodes_) {
       KV_CHECK(applied(*node) == applied(*nodes_[0]), "all replicas have all writes");
-      KV_CHECK(node->core->status(now()).dot_log_entries == 0, "garbage collection has finished");
+      const CoreStatus status = node->core->status(now());
+      KV_CHECK(status.dot_log_entries == 0, "garbage collection has finished");
+      KV_CHECK(status.request_ids == 0, "all request ids have expired");
     }
   }
 
@@ -201,8 +198,8 @@ class ThreeCores {
         nodes_[to.value]->inbox.emplace_back(FromPeer{self, checked(decode_message(bytes))});
     }
     for (ClientReply& reply : effects.replies) {
-      auto& answer = std::get<ClientCommandReply>(reply);
-      replies_[answer.id] = std::move(answer);
+      const std::uint64_t id = std::visit([](const auto& answer) { return answer.id; }, reply);
+      replies_[id] = std::move(reply);
     }
     if (!effects.topology.empty())
       if (auto next = node.rings.accept(checked(decode_topology(effects.topology))))
@@ -211,12 +208,54 @@ class ThreeCores {
   }
 
   std::vector<std::unique_ptr<Node>> nodes_;
+  Instant time_{1'000'000};
+  std::uint64_t last_id_ = 0;
+  std::size_t submitted_ = 0;                     // Since the last answers().
+  std::map<std::uint64_t, ClientReply> replies_;  // To those requests, by id.
+};
+
+std::string value() { return std::string(100, 'v'); }
+std::string any_key(Rng& rng, std::uint64_t keys = kKeys) {
+  return absl::StrCat("key:", kKeys + rng.below(keys));
+}
+
+// ---- Redis commands -----------------------------------------------------------------------------
+
+// The clients of a database in one partition.
+class RedisClients {
+ public:
+  explicit RedisClients(ThreeCores& cores) : cores_(cores) {
+    database_.layout = BucketLayout::kSingle;
+    const std::string key = storage::leaves_under(database_, "k", {}).from;
+    partition_ = cores.ring().partition_of(storage::placement_of(key), 0);
+    primary_ = run({{"SET", "first", "1"}}).front().at;
+  }
+
+  // Each command is of another connection, and all share a commit. None may fail.
+  std::vector<ClientCommandReply> run(std::vector<Args> commands) {
+    std::uint64_t connection = 0;
+    for (Args& args : commands) {
+      ClientCommand command;
+      command.partition = partition_;
+      command.database = database_.name;
+      command.args = std::move(args);
+      command.layout = BucketLayout::kSingle;
+      command.connection = ++connection;
+      command.is_patient = true;
+      command.wanted_until = cores_.from_now(kDefaultDeadlineMs);
+      cores_.submit(primary_, std::move(command), kRedisPatienceMs);
+    }
+    auto replies = cores_.answers<ClientCommandReply>();
+    for (const ClientCommandReply& answer : replies)
+      KV_CHECK(!answer.reply.is_error(), answer.reply.text.c_str());
+    return replies;
+  }
+
+ private:
+  ThreeCores& cores_;
   storage::Bucket database_{PolicyKind::kRedis, redis_database(0)};
   Partition partition_;
   NodeIndex primary_{0};
-  Instant time_{1'000'000};
-  std::uint64_t last_id_ = 0;
-  std::map<std::uint64_t, ClientCommandReply> replies_;  // of the latest group, by id
 };
 
 // A job queue. KEYS: the counter of ids, waiting jobs, active jobs, finished jobs, events.
@@ -252,51 +291,141 @@ Args script(const char* source, const std::string& first, const std::string& sec
           "active",     "finished", "events", first, second};
 }
 
-std::string value() { return std::string(100, 'v'); }
-std::string any_key(Rng& rng) { return absl::StrCat("key:", kKeys + rng.below(kKeys)); }
-
-void sets(ThreeCores& cores, Rng& rng) {
+void sets(RedisClients& clients, Rng& rng) {
   std::vector<Args> commands(kGroup);
   for (Args& command : commands) command = {"SET", any_key(rng), value()};
-  cores.run(std::move(commands));
+  clients.run(std::move(commands));
 }
 
-void hsets(ThreeCores& cores, Rng& rng) {
+void hsets(RedisClients& clients, Rng& rng) {
   std::vector<Args> commands(kGroup);
   for (Args& command : commands) command = {"HSET", any_key(rng), "a", value(), "b", "1", "c", "2"};
-  cores.run(std::move(commands));
+  clients.run(std::move(commands));
 }
 
-void jobs(ThreeCores& cores, Rng&) {
-  cores.run(std::vector<Args>(kGroup, script(kAdd, value(), R"({"attempts": 3})")));
+void jobs(RedisClients& clients, Rng&) {
+  clients.run(std::vector<Args>(kGroup, script(kAdd, value(), R"({"attempts": 3})")));
   std::vector<Args> finishes;
   finishes.reserve(kGroup);
-  for (const RedisReply& job : cores.run(std::vector<Args>(kGroup, script(kTake, "worker", ""))))
-    finishes.push_back(script(kFinish, "worker", job.items.at(0).text));
-  cores.run(std::move(finishes));
+  for (const ClientCommandReply& job :
+       clients.run(std::vector<Args>(kGroup, script(kTake, "worker", ""))))
+    finishes.push_back(script(kFinish, "worker", job.reply.items.at(0).text));
+  clients.run(std::move(finishes));
+}
+
+// ---- Puts and gets ------------------------------------------------------------------------------
+
+// The clients of the default bucket, which ask the nodes in turn. Each put has a request id, as those of
+// the client libraries do.
+class KeyValueClients {
+ public:
+  static constexpr std::uint64_t kReadKeys = 1024;
+
+  explicit KeyValueClients(ThreeCores& cores) : cores_(cores) {}
+
+  void puts(Level level, Rng& rng) {
+    for (std::size_t i = 0; i < kGroup; ++i) put(any_key(rng), level);
+    await_puts();
+  }
+  // Writes the keys that gets() reads.
+  void fill() {
+    for (std::uint64_t i = 0; i < kReadKeys; ++i) put(absl::StrCat("key:", kKeys + i), Level::kAll);
+    await_puts();
+  }
+  void gets(Level level, Rng& rng) {
+    for (std::size_t i = 0; i < kGroup; ++i) {
+      ClientGet get;
+      get.key = storage::storage_key(bucket_, any_key(rng, kReadKeys));
+      get.partition = partition_of(get.key);
+      get.level = level;
+      cores_.submit(next_node(), std::move(get), kDefaultDeadlineMs);
+    }
+    for (const ClientReadReply& reply : cores_.answers<ClientReadReply>())
+      KV_CHECK(reply.items.size() == 1 && reply.items[0].versions.size() == 1,
+               "every get finds its value");
+  }
+
+ private:
+  void put(const std::string& key, Level level) {
+    ClientWrite write;
+    write.key = storage::storage_key(bucket_, key);
+    write.value = value();
+    write.level = level;
+    write.request = checked(checked_request_id(absl::StrCat("request ", requests_), write));
+    write.is_first_attempt = true;
+    write.partition = partition_of(write.key);
+    cores_.submit(next_node(), std::move(write), kDefaultDeadlineMs);
+  }
+  void await_puts() {
+    for (const ClientWriteReply& reply : cores_.answers<ClientWriteReply>())
+      KV_CHECK(reply.result.outcome == Outcome::kApplied, reply.result.message.c_str());
+  }
+  Partition partition_of(const std::string& key) const {
+    return cores_.ring().partition_of(storage::placement_of(key), 0);
+  }
+  NodeIndex next_node() { return {static_cast<std::uint16_t>(requests_++ % kNodes)}; }
+
+  ThreeCores& cores_;
+  const storage::Bucket bucket_{PolicyKind::kLww, "default"};
+  std::uint64_t requests_ = 0;
+};
+
+// ---- Measuring ----------------------------------------------------------------------------------
+
+// Runs a few groups unmeasured, and then `groups` of them. After writes, the count includes the rest in
+// which their garbage is collected.
+void measure(ThreeCores& cores, std::size_t groups, bool writes,
+             const std::function<void(Rng&)>& group) {
+  Rng rng(1);
+  for (std::size_t i = 0; i < kWarmUpGroups; ++i) group(rng);
+  cores.rest();
+  // Through this pointer the compiler can neither inline nor rename it.
+  auto* const volatile call = &measured;
+  call([&] {
+    for (std::size_t i = 0; i < groups; ++i) group(rng);
+    if (writes) cores.rest();
+  });
+  cores.check_finished();
+}
+
+// With few other partitions, the rest at the end costs next to nothing.
+template <void (*kCommands)(RedisClients&, Rng&)>
+void measure_commands(const std::string& directory, std::size_t groups) {
+  ThreeCores cores(directory, 2);
+  RedisClients clients(cores);
+  measure(cores, groups, true, [&](Rng& rng) { kCommands(clients, rng); });
+}
+
+template <Level kLevel>
+void measure_puts(const std::string& directory, std::size_t groups) {
+  ThreeCores cores(directory, 64);
+  KeyValueClients clients(cores);
+  measure(cores, groups, true, [&](Rng& rng) { clients.puts(kLevel, rng); });
+}
+
+template <Level kLevel>
+void measure_gets(const std::string& directory, std::size_t groups) {
+  ThreeCores cores(directory, 64);
+  KeyValueClients clients(cores);
+  clients.fill();
+  measure(cores, groups, false, [&](Rng& rng) { clients.gets(kLevel, rng); });
 }
 
 int run(const std::vector<std::string>& args) {
-  const std::map<std::string, void (*)(ThreeCores&, Rng&)> loads{
-      {"set", sets}, {"hset", hsets}, {"job", jobs}};
+  const std::map<std::string, void (*)(const std::string&, std::size_t)> loads{
+      {"put-one", measure_puts<Level::kOne>}, {"put-quorum", measure_puts<Level::kQuorum>},
+      {"get-one", measure_gets<Level::kOne>}, {"get-quorum", measure_gets<Level::kQuorum>},
+      {"set", measure_commands<sets>},        {"hset", measure_commands<hsets>},
+      {"job", measure_commands<jobs>}};
   std::size_t operations = 0;
   if (args.size() != 3 || !loads.contains(args[0]) || !absl::SimpleAtoi(args[1], &operations) ||
       operations % kGroup != 0) {
-    std::fputs("Usage: three_cores set|hset|job OPERATIONS DIRECTORY\n", stderr);
+    std::fputs("Usage: three_cores LOAD OPERATIONS DIRECTORY\n", stderr);
+    std::fputs("LOAD is put-one, put-quorum, get-one, get-quorum, set, hset or job.\n", stderr);
     std::fputs("OPERATIONS is a multiple of 32, and DIRECTORY is empty.\n", stderr);
     return 2;
   }
-  ThreeCores cores(args[2]);
-  Rng rng(1);
-  const auto play = [&, load = loads.at(args[0])](std::size_t groups) {
-    for (std::size_t i = 0; i < groups; ++i) load(cores, rng);
-    cores.rest();
-  };
-  play(kWarmUpGroups);
-  // Through this pointer the compiler can neither inline nor rename it.
-  auto* const volatile call = &measured;
-  call([&] { play(operations / kGroup); });
-  cores.check_finished();
+  loads.at(args[0])(args[2], operations / kGroup);
   return 0;
 }
 
