@@ -40,7 +40,7 @@ function(kv_leave_out_unused_parts)
 (compaction_filters|merge_operators|table_properties_collectors|write_batch_with_index)/|trace/replayer_impl|\
 (compaction_filters|counted_fs|env_timed|merge_operators|object_registry|wal_filter)\\.cc|\
 transactions/snapshot_checker\\.cc)")
-  set_target_properties(rocksdb PROPERTIES SOURCES "${sources};${all}" UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 48)
+  set_target_properties(rocksdb PROPERTIES SOURCES "${sources};${all}" UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 72)
 endfunction()
 cmake_language(DEFER CALL kv_leave_out_unused_parts)
 
@@ -74,7 +74,7 @@ function(kv_split_off_cold_parts)
   add_library(rocksdb_cold STATIC ${cold})
   target_include_directories(rocksdb_cold PRIVATE "$<TARGET_PROPERTY:rocksdb,INCLUDE_DIRECTORIES>")
   target_compile_options(rocksdb_cold PRIVATE -Og)
-  set_target_properties(rocksdb_cold PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 40)
+  set_target_properties(rocksdb_cold PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 60)
 endfunction()
 cmake_language(DEFER CALL kv_split_off_cold_parts)
 

@@ -7,7 +7,7 @@ set(KV_FUZZ_RUNS 20000 CACHE STRING "Inputs that ctest gives to each fuzz target
 option(KV_OPTIMISE_CORE "Compile the core with -O1 in a debug build: its tests play long histories" OFF)
 option(KV_UNITE "Merge the files of libraries and tests into few units (units.cmake): headers are most of what is compiled" ON)
 option(KV_PCH "Precompile the headers of the standard library, Abseil, Protobuf, gRPC and GoogleTest" ON)
-option(KV_WERROR "Treat warnings as errors. Off by default, because each new compiler has new warnings" OFF)
+option(KV_WERROR "Turn on more warnings, and treat all as errors. Off by default, because each new compiler has new warnings" OFF)
 
 # --- Tools: each is used where it is installed --------------------------------------------------------------------
 
@@ -54,17 +54,22 @@ if(KV_SANITIZE)
   add_link_options("-fsanitize=${KV_SANITIZE}")
 endif()
 
-set(KV_WARNINGS
-    -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wold-style-cast -Wcast-qual
-    -Wextra-semi -Wformat=2 -Wimplicit-fallthrough -Wunused)
+# Looking for warnings takes 3 % of the compiler's time, so a build that would only print them does not.
+set(KV_WARNINGS)
 if(KV_WERROR)
-  list(APPEND KV_WARNINGS -Werror)
+  set(KV_WARNINGS
+      -Werror -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wold-style-cast -Wcast-qual
+      -Wextra-semi -Wformat=2 -Wimplicit-fallthrough -Wunused)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    list(APPEND KV_WARNINGS -Wsuggest-override -Wduplicated-cond -Wlogical-op -Wredundant-move)
+  else()
+    list(APPEND KV_WARNINGS -Wthread-safety)
+  endif()
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  list(APPEND KV_WARNINGS -Wsuggest-override -Wduplicated-cond -Wlogical-op -Wredundant-move
-       # g++ 12 reports both in correct uses of std::string and std::optional (GCC bugs 105329, 80635). Clang's own
-       # check for uninitialised variables stays on in the fuzz build.
-       -Wno-restrict -Wno-maybe-uninitialized)
+  # g++ 12 reports both in correct uses of std::string and std::optional (GCC bugs 105329, 80635). Clang's own
+  # check for uninitialised variables stays on in the fuzz build.
+  list(APPEND KV_WARNINGS -Wno-restrict -Wno-maybe-uninitialized)
   if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
     # Newer versions report each move of an empty absl::InlinedVector, which copies its unused storage.
     list(APPEND KV_WARNINGS -Wno-uninitialized)
@@ -74,5 +79,5 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     list(APPEND KV_WARNINGS -Wno-subobject-linkage)
   endif()
 else()
-  list(APPEND KV_WARNINGS -Wthread-safety -Wno-gnu-zero-variadic-macro-arguments)
+  list(APPEND KV_WARNINGS -Wno-gnu-zero-variadic-macro-arguments)
 endif()

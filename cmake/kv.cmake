@@ -33,7 +33,7 @@ set(KV_OPTIMISED_TESTS "laws_test")
 # Code that takes no noticeable share of a request's time: command lines, start-up, configuration and reports. A release build compiles
 # it with -Og, which is as quick as -O0 and can share the precompiled headers. Widely used libraries do not belong here, because other
 # code could get their copies of templates.
-set(KV_COLD "kv|kvnode|simulate|kv_(cli|cli_commands|cli_kubernetes|config|core_testing|jepsen|proto_overview|reports|server|unit_(cli|server))")
+set(KV_COLD "kv|kvnode|simulate|kv_(cli|cli_commands|cli_kubernetes|cluster_health|config|core_testing|jepsen|log|proto_(node_services|overview)|reports|server|unit_(cli|server))")
 set(KV_COLD_OPTIONS $<$<CONFIG:Release>:-Og>)
 # The simulator's own code takes a sixth of its time. -O1 saves more in compiling it than it costs in the seeds of CI.
 set(KV_LUKEWARM "kv_core_testing_sim|kv_unit_simulation")
