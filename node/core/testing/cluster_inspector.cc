@@ -48,6 +48,7 @@ bool ClusterInspector::is_replica(std::size_t node, Partition partition) const {
 
 CoreStatus ClusterInspector::status(std::size_t node) const {
   std::vector<CoreStatus> shards;
+  shards.reserve(nodes_.cores(node));
   for (std::size_t shard = 0; shard < nodes_.cores(node); ++shard)
     shards.push_back(nodes_.core(node, shard).status(clocks_.now_at(node)));
   CoreStatus sum = sum_of(shards);
