@@ -1,6 +1,6 @@
 // TopologyChanges asks for changes of the topology as operators do: nodes join and leave, and the disk format is upgraded.
 //
-// It asks at any moment, also while another change is under way.
+// A change may be requested at any moment, also while another one is under way.
 #pragma once
 
 #include <cstddef>

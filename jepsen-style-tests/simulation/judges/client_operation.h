@@ -35,7 +35,7 @@ struct ClientOperation {
   Partition partition;
   std::string value;
   std::optional<Token> token;
-  std::vector<Dot> seen;  // by the read that the token is of
+  std::vector<Dot> seen;  // The versions shown by the read that returned `token`.
   bool is_conditional = false;
   bool must_be_refused = false;
   Instant began;

@@ -1,4 +1,4 @@
-// Clients sends requests to the simulated nodes, and keeps their replies.
+// The class Clients sends requests to the simulated nodes, and keeps their replies.
 //
 // Nodes are named by their index. A method that starts a request returns its id. A request to a node that dies is never answered.
 #pragma once

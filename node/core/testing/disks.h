@@ -26,7 +26,8 @@ class Disks {
 
   storage::MemoryEngine& engine(std::size_t node) { return *drives_[node].engine; }
   const storage::MemoryEngine& engine(std::size_t node) const { return *drives_[node].engine; }
-  bool has_owner(std::size_t node) const;  // its disk says whose it is
+  // True if the disk records which node it belongs to.
+  bool has_owner(std::size_t node) const;
   // The disk format that its directory is marked with.
   std::uint32_t format(std::size_t node) const { return drives_[node].format; }
   // Of a node that is down: as if its directory had been made with that one.
