@@ -168,6 +168,10 @@ void BootFile::append(std::uint64_t position) {
 }
 
 bool BootFile::is_timely() const {
+  // The file was modified between the entry's time and now, so it need not be asked if that is short.
+  timespec now{};
+  ::clock_gettime(CLOCK_REALTIME, &now);
+  if (std::abs(in_ns(now) - at_ns_) < kToleranceNs / 100) return true;
   struct stat status {};
   return ::fstat(file_, &status) != 0 || are_close(at_ns_, in_ns(status.st_mtim));
 }

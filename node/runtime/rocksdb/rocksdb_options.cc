@@ -15,6 +15,7 @@
 
 #include "node/runtime/rocksdb/machine_memory.h"
 #include "node/runtime/rocksdb/table_samples.h"
+#include "node/runtime/rocksdb/tree_memtable.h"
 #include "node/storage/collections.h"
 #include "node/storage/keys.h"
 
@@ -117,6 +118,9 @@ rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles hole
   db.create_if_missing = true;
   db.create_missing_column_families = true;
   db.paranoid_checks = true;
+  db.allow_concurrent_memtable_write = false;  // See tree_memtables().
+  // A thread that waits for another's commit sleeps. By default it would spin for up to 100 us.
+  db.enable_write_thread_adaptive_yield = false;
 
   // kTolerateCorruptedTailRecords accepts an incomplete last record, which is what a killed process
   // leaves, and fails on any other damage. kPointInTimeRecovery would silently drop everything from
@@ -162,11 +166,14 @@ rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles hole
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOptions& options) {
   rocksdb::ColumnFamilyOptions family;
   family.table_factory = table_factory(block_cache(options.block_cache_bytes));
+  family.memtable_factory = tree_memtables();
   family.target_file_size_base = kTableBytes;
   family.target_file_size_multiplier = 2;  // fewer files where there is much data
   // LZ4 halves typical values for about a microsecond per block. Stronger methods cost more CPU than two cores shared by three
   // nodes have to give, so scripts/engine builds none.
   family.compression = rocksdb::kLZ4Compression;
+  // Level 0 is small, and is soon rewritten. The last entry holds for all deeper levels.
+  family.compression_per_level = {rocksdb::kNoCompression, family.compression};
   family.level_compaction_dynamic_level_bytes = true;
   family.table_properties_collector_factories.push_back(table_sampler());
 
@@ -181,16 +188,10 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOption
       rocksdb::NewCompactOnDeletionCollectorFactory(0, 0, kMostDeletes));
   rocksdb::ColumnFamilyOptions small = family;
   small.write_buffer_size = std::max(options.write_buffer_bytes / 8, kMinWriteBufferBytes);
-  // What one actor has written follows each other in the log: each entry finds its place from the one before.
   rocksdb::ColumnFamilyOptions log = small;
   // Most entries are deleted within a second: with room for what comes until then, no table ever holds them.
   log.write_buffer_size = std::max(options.write_buffer_bytes / 4, kMinWriteBufferBytes);
-  log.memtable_insert_with_hint_prefix_extractor.reset(
-      rocksdb::NewFixedPrefixTransform(partition_prefix(Partition{}).size() + sizeof(Actor)));
-  // So do the records of one replica, and mostly the entries of its index of times.
   rocksdb::ColumnFamilyOptions meta = small;
-  meta.memtable_insert_with_hint_prefix_extractor.reset(
-      rocksdb::NewFixedPrefixTransform(replica_key(Partition{}).size()));
   // Request ids are scattered over all partitions, so every compaction of level 0 rewrites the whole
   // next level. Small levels and tables keep the older generations out of those compactions.
   meta.write_buffer_size = log.write_buffer_size;
