@@ -1,4 +1,4 @@
-"""The parts `nodes` and `threads` of scripts/bench: who spends the CPU time of Redis commands. Prints Markdown.
+"""The parts `nodes` and `threads` of scripts/bench: who spends the CPU time of Redis commands and puts. Prints Markdown.
 
 Arguments: the part, a directory, the first port, and the seconds of each measurement. KV_BUILD_DIR names the build.
 """
@@ -29,7 +29,7 @@ VALUE = os.urandom(50).hex()
 # For each command, the prefix of its keys and its further arguments.
 COMMANDS = {"SET": ("string", VALUE), "GET": ("string", ""), "INCR": ("counter", ""), "HSET": ("hash", f"field {VALUE}")}
 # The kinds of threads, each with the pattern of its names.
-THREADS = {"Redis clients": r"redis-\d+", "receiving from peers": r"peer-in.*", "shards": r"shard-\d+", "RocksDB": r"rocksdb.*"}
+THREADS = {"clients": r"redis-\d+|grpc", "receiving from peers": r"peer-in.*", "shards": r"shard-\d+", "RocksDB": r"rocksdb.*"}
 
 Request = tuple[int, bytes]  # The port of the key's node, and the command.
 ThreadTimes = Counter[tuple[str, str]]  # Nanoseconds of CPU time, by a thread's name and id.
@@ -101,6 +101,16 @@ def measure(nodes: ScriptNodes, command: str) -> tuple[int, list[ThreadTimes]]:
     return sent, [thread_times(nodes.proc(node)) - before[node] for node in nodes.ids]
 
 
+def measure_puts(nodes: ScriptNodes) -> tuple[int, list[ThreadTimes]]:
+    """Like measure(), for puts over gRPC."""
+    options = ["--level", "one", "--records", str(KEYS), "--callers", str(CALLERS), "--warmup", "0", "--keep", "-o", "json"]
+    nodes.kv("bench", "put", "--seconds", "100ms", *options)  # Stores the records.
+    before = {node: thread_times(nodes.proc(node)) for node in nodes.ids}
+    sent = json.loads(nodes.kv("bench", "put", "--seconds", str(SECONDS), *options).stdout)["operations"]
+    nodes.kv("converged", "--wait")
+    return sent, [thread_times(nodes.proc(node)) - before[node] for node in nodes.ids]
+
+
 @contextmanager
 def cluster(size: int, shards: int, has_slots: bool) -> Iterator[ScriptNodes]:
     """Runs nodes whose database 0 holds the keys of SET and GET."""
@@ -145,19 +155,31 @@ def by_node() -> None:
                 row("slots" if has_slots else "unsharded", size, command, f"{sent // SECONDS:,}", cost, shares(used, sum(used)))
 
 
+def thread_row(load: str, shards: int, role: str, cost_us: float, threads: ThreadTimes) -> None:
+    kinds = [[used for (name, _), used in threads.items() if re.fullmatch(pattern, name)] for pattern in THREADS.values()]
+    kinds.append([threads.total() - sum(map(sum, kinds))])
+    row(load, shards, f"{cost_us:.0f} us", role, *(shares(kind, threads.total()) for kind in kinds))
+
+
+def cost_of(sent: int, times: list[ThreadTimes]) -> float:
+    """Returns the microseconds of CPU time that all nodes have spent on each operation."""
+    return sum(each.total() for each in times) / sent / 1000
+
+
 def by_thread() -> None:
-    header("database", "shards", "CPU time each", "node", *(f"threads for {kind}" for kind in THREADS), "all others")
+    header("load", "shards", "CPU time each", "node", *(f"threads for {kind}" for kind in THREADS), "all others")
     for shards, has_slots in (1, False), (4, False), (1, True), (4, True):
         with cluster(3, shards, has_slots) as nodes:
             sent, times = measure(nodes, "SET")
             first = [each["redis"] for each in nodes.ports.values()].index(requests_for(nodes, "SET")[0][0])
-        cost = f"{sum(each.total() for each in times) / sent / 1000:.0f} us"
         shown = {"any": times[first]} if has_slots else {"primary": times[first], "replica": times[first - 1]}
         for role, threads in shown.items():
-            kinds = [[used for (name, _), used in threads.items() if re.fullmatch(pattern, name)] for pattern in THREADS.values()]
-            kinds.append([threads.total() - sum(map(sum, kinds))])
-            row("slots" if has_slots else "unsharded", shards, cost, role, *(shares(kind, threads.total()) for kind in kinds))
+            thread_row("`SET`, slots" if has_slots else "`SET`, unsharded", shards, role, cost_of(sent, times), threads)
+    for shards in 1, 4:
+        with cluster(3, shards, False) as nodes:
+            sent, times = measure_puts(nodes)
+        thread_row("gRPC put", shards, "busiest", cost_of(sent, times), max(times, key=Counter.total))
 
 
 {"nodes": by_node, "threads": by_thread}[PART]()
-print(f"\n{CALLERS} callers sent one command at a time each, at level ONE, to random keys out of {KEYS:,}. Values had {len(VALUE)} bytes.")
+print(f"\n{CALLERS} callers sent one request at a time each, at level ONE, to random keys out of {KEYS:,}. Values had {len(VALUE)} bytes.")

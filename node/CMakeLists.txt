@@ -1,6 +1,7 @@
 kv_library(kv_server SRCS server/bootstrap.cc server/data_directory.cc server/options.cc server/peer_network.cc server/readiness.cc server/server.cc server/spare_memory.cc
            DEPS kv_config kv_peers PRIVATE_DEPS kv_memory kv_admission kv_grpc kv_http_api kv_metrics kv_reports kv_redis_server kv_merge kv_scripts kv_rocksdb_engine kv_log kv_version)
-kv_binary(kvnode SRCS main.cc server/private_data.cc DEPS kv_server kv_grpc kv_log kv_version kv_asio CLI11::CLI11 absl::synchronization)
+kv_binary(kvnode SRCS main.cc server/private_data.cc server/wrap_sendmsg.cc DEPS kv_server kv_grpc kv_log kv_version kv_asio CLI11::CLI11 absl::synchronization)
+target_link_options(kvnode PRIVATE "LINKER:--wrap=sendmsg")
 
 # Requests make and drop many small things: this allocator takes half of glibc's time for them. The sanitizers bring one of their own.
 if(NOT KV_SANITIZE)

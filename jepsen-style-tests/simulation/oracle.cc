@@ -6,6 +6,7 @@
 #include "node/base/check.h"
 #include "node/base/hash.h"
 #include "node/base/simulation.h"
+#include "node/core/testing/journal_sections.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
@@ -102,6 +103,12 @@ bool Oracle::on_commit(std::size_t node, const storage::WriteBatch& batch) {
     const Partition partition = partition_at_start(std::string_view(key).substr(1));
     touch(partition);
     take_clock(node, partition, *value);
+  });
+  for_each_journal_section(batch, [&](const storage::JournalSection& section) {
+    touch(section.partition());
+    Mirror& here = mirror(node, section.partition());
+    section.for_each_run([&](const storage::LogRun& run) { here.clock.add_run(run.dots); });
+    await_sync(node, section.partition());
   });
   for_each_change(batch, storage::Family::kObjects, "", [&](const auto& key, const auto& value) {
     touch(partition_at_start(key));

@@ -93,6 +93,8 @@ ClusterOptions make_cluster(Rng& rng, std::uint64_t seed) {
   core.max_pending = 1 + rng.below(rng.below(3) == 0 ? 8 : 1000);
   if (Rng log = stream(seed, "dot log"); log.below(2) == 0)
     core.max_log_entries = 1 + log.below(40);
+  if (Rng journal = stream(seed, "journal"); journal.below(8) != 0)
+    core.max_journal_rows = 1 + journal.below(40);
   if (Rng cache = stream(seed, "object cache"); cache.below(2) == 0)
     core.key_cache_bytes = std::size_t{8192} << cache.below(8);
   if (seed % 1000 > 500 && seed % 17 == 10)  // some, so that all others keep their meaning

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "node/core/testing/journal_sections.h"
 #include "node/messages/group_codec.h"
 #include "node/messages/message_codec.h"
 #include "node/storage/record_codec.h"
@@ -98,6 +99,12 @@ void Tracer::on_commit(std::size_t node, const storage::WriteBatch& batch) {
                        : is_object               ? object_text(*change.value)
                                                  : meta_text(key.second, *change.value)));
   }
+  for_each_journal_section(batch, [&](const storage::JournalSection& section) {
+    Clock dots;
+    section.for_each_run([&](const storage::LogRun& run) { dots.add_run(run.dots); });
+    print(absl::StrCat("n", node + 1, " journal of partition ", section.partition().value, ": ",
+                       to_string(dots)));
+  });
 }
 
 }  // namespace kv::sim

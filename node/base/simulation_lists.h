@@ -8,6 +8,9 @@
   X(kGroupJoined, "a write of a group was joined, for the replica was not in step")              \
   X(kCommandAwaitedPredecessors, "a pushed command had to wait for its predecessors")            \
   X(kLogGrouped, "dots shared a value of the log")                                               \
+  X(kJournalReplayed, "a replica that started took dots from the journal")                       \
+  X(kJournalCheckpoint, "a journal was full")                                                    \
+  X(kReadSame, "a replica answered a get by saying that it is in the same state")                \
   X(kLogGroupSplit, "some dots of a value of the log were forgotten")                            \
   X(kKeysFiltered, "the filter of the keys of a partition was filled")                           \
   X(kStoredIndexUsed, "a command reads the stored index of a collection")                        \
@@ -250,6 +253,10 @@
   X(kPushedExpiryOff, "a causal delta is pushed with an expiry that is a millisecond off")      \
   X(kForgetsSuperseded, "a lone replica forgets the dots of an old actor that it supersedes")   \
   X(kWatchShowsFirst, "a watcher is shown one of several siblings")                             \
+  X(kCheckpointOmitsReplica, "rows of the journal are erased while a replica depends on them")  \
+  X(kReplayOmitsLog, "a start takes the clock from the journal, but not the log entries")       \
+  X(kJournalOmitsCounts, "a start takes the clock from the journal, but not the counts")        \
+  X(kSameUncompared, "a replica answers a get with \"same\" whatever its state is")             \
   X(kRecordForgetsSome, "now and then the record of a replica lacks an old dot")                \
   X(kReplyTellsOldTime, "the answer to a write gives the time of its token, not its own")       \
   X(kTransferForgetsGone,                                                                       \

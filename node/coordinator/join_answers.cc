@@ -39,6 +39,13 @@ Joined join_answers(const std::vector<ReplicaObject>& answers, const Policy& pol
   return joined;
 }
 
+Joined sole_answer(Object object, Clock clock, Hlc floor, const Policy& policy) {
+  const Hlc hlc = std::max(floor, greatest_hlc(object));
+  clock.join(object.context);
+  policy.resolve(object.versions);
+  return {std::move(object), std::move(clock), hlc};
+}
+
 ReadItem to_strict_item(std::string key, std::vector<Version> versions) {
   const Hlc fence = versions.empty() ? Hlc{} : fence_of(versions.front());
   return {std::move(key), std::move(versions), Token{{}, fence}};

@@ -27,6 +27,9 @@ struct Joined {
 // `answers` is not empty. `now`: of the wall clock here.
 Joined join_answers(const std::vector<ReplicaObject>& answers, const Policy& policy, WallMs now);
 
+// The same for a single answer, which it takes without a copy.
+Joined sole_answer(Object object, Clock clock, Hlc floor, const Policy& policy);
+
 // The item that a client gets for it: what the policy shows of the versions that have not expired.
 ReadItem to_read_item(std::string key, Joined joined, const Policy& policy, WallMs now);
 

@@ -11,6 +11,7 @@
 #include "node/keyspace/layout/key_layout.h"
 #include "node/keyspace/visible_range.h"
 #include "node/replica/offered_clock.h"
+#include "node/replica/scrub.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -37,12 +38,33 @@ Clock clock_for_read_of(const Replica& replica, const std::string& key) {
   return key == clock_query_key(true) ? offered_clock(replica) : replica.clock();
 }
 
+std::size_t bytes_of_values(const Object& object) {
+  std::size_t bytes = 0;
+  for (const Version& version : object.versions)
+    bytes += version.value.has_value() ? version.value->size() : 0;
+  return bytes;
+}
+
 std::size_t bytes_of_values(const std::vector<Item>& items) {
   std::size_t bytes = 0;
-  for (const Item& item : items)
-    for (const Version& version : item.object.versions)
-      bytes += version.value.has_value() ? version.value->size() : 0;
+  for (const Item& item : items) bytes += bytes_of_values(item.object);
   return bytes;
+}
+
+// True if a get returns the stored object as it is. What is visible of a Redis key depends on others.
+bool is_plain_key(std::string_view key) { return !layout::is_redis(key); }
+
+// Adds the joined object to the reply of a get.
+void add_item(ClientReadReply& reply, const Transaction& tx, std::string key, Joined joined,
+              const Policy& policy) {
+  // A write with the token must not replace values that only an unchecked clock has hidden.
+  Clock hidden;
+  if (tx.doubt.is_unchecked)
+    for (const Version& version : joined.object.versions)
+      if (is_expired(version, tx.wall) && !is_emptied(version)) hidden.add(version.dot);
+  reply.items.push_back(to_read_item(std::move(key), std::move(joined), policy, tx.earliest()));
+  Clock& seen = reply.items.back().token.context;
+  if (!hidden.empty()) seen = seen.minus(hidden);
 }
 
 }  // namespace
@@ -71,12 +93,45 @@ ReadCounters Reads::counters() const {
 }
 
 void Reads::start(Step& step, ClientGet get) {
-  begin(step, {.client = get.id,
-               .partition = get.partition,
-               .key = std::move(get.key),
-               .level = peer_states_.effective(get.level),
-               .deadline = get.deadline,
-               .session = std::move(get.session)});
+  Query query{.client = get.id,
+              .partition = get.partition,
+              .key = std::move(get.key),
+              .level = peer_states_.effective(get.level),
+              .deadline = get.deadline,
+              .session = std::move(get.session)};
+  if (!answer_directly(step, query)) begin(step, std::move(query));
+}
+
+bool Reads::answer_directly(Step& step, Query& query) {
+  if (query.level != Level::kOne || query.session.has_value() || !is_plain_key(query.key) ||
+      !peer_states_.is_up(peer_states_.self) || pending_.size() >= max_pending_)
+    return false;
+  const Replica* const here = replica_here(query.partition);
+  if (here == nullptr || !serves(*here)) return false;
+  auto object = read_visible_object(keyspace_of(*here), step.tx.view, step.now.wall, query.key);
+  if (!object.ok()) {
+    step.effects.warnings.push_back(absl::StrCat("read: ", object.status().ToString()));
+    return false;
+  }
+  if (bytes_of_values(*object) > window_.small_bytes()) {
+    query.read_ahead = *std::move(object);
+    return false;
+  }
+  const Policy& policy = storage::policy_of(query.key);
+  auto& reply = std::get<ClientReadReply>(step.effects.replies.emplace_back(ClientReadReply{}));
+  reply.id = query.client;
+  reply.replicas = {peer_states_.self};
+  add_item(reply, step.tx, std::move(query.key),
+           sole_answer(*std::move(object), here->clock(), here->state().floor, policy), policy);
+  return true;
+}
+
+std::optional<std::uint64_t> Reads::comparable_state(const Replica& replica,
+                                                     std::string_view key) const {
+  if (has_transfers_ == nullptr || !is_plain_key(key) || storage::is_strict(key) ||
+      has_transfers_(replica.partition()))
+    return std::nullopt;
+  return replica.state_digest(key, storage::policy_of(key));
 }
 
 void Reads::start(Step& step, ClientScan scan) {
@@ -107,9 +162,11 @@ std::vector<NodeIndex> Reads::askable(Partition partition, Level level, Instant 
   const auto here = replicas_.find(partition);
   if (here == replicas_.end()) return nodes;
   if (!serves(here->second)) std::erase(nodes, peer_states_.self);
-  std::stable_partition(nodes.begin(), nodes.end(), [&](NodeIndex node) {
+  const auto is_in_sync = [&](NodeIndex node) {
     return node == peer_states_.self || here->second.peers().at(node).is_in_sync;
-  });
+  };
+  if (!std::ranges::all_of(nodes, is_in_sync))  // Partitioning allocates.
+    std::stable_partition(nodes.begin(), nodes.end(), is_in_sync);
   return nodes;
 }
 
@@ -229,6 +286,7 @@ void Reads::begin(Step& step, Query query, std::size_t turn_bytes) {
   pending.candidates = askable(pending.partition, pending.level, step.now.mono);
   avoid_partial_state(pending);
   const std::size_t wanted = pending.quorum.needed();
+  pending.answers.reserve(wanted);
   const std::uint64_t request = next_request_++;
   const auto it = pending_.emplace(request, std::move(pending)).first;
   wakes_.emplace(it->second.wake_at, request);
@@ -273,10 +331,12 @@ void Reads::begin(Step& step, Query query, std::size_t turn_bytes) {
 std::vector<ReplicaObject> Reads::objects_of(const Pending& pending) {
   std::vector<ReplicaObject> objects;
   objects.reserve(pending.answers.size());
-  for (const Answer& answer : pending.answers)
+  for (const Answer& answer : pending.answers) {
+    const Answer& held = answer.is_same ? pending.answers.front() : answer;
     // A scan has no single object, and its session looks at the clocks only.
     objects.push_back(
-        {pending.is_scan ? nullptr : &answer.items.front().object, &answer.clock, answer.floor});
+        {pending.is_scan ? nullptr : &held.items.front().object, &held.clock, answer.floor});
+  }
   return objects;
 }
 
@@ -399,7 +459,8 @@ void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeI
                          {},
                          limit});
   else
-    step.effects.send(node, pending.partition, ReadRequest{request, pending.key, limit});
+    step.effects.send(node, pending.partition,
+                      ReadRequest{request, pending.key, limit, pending.local_state});
 }
 
 void Reads::ask_here(Step& step, Pending& pending) {
@@ -418,9 +479,16 @@ void Reads::ask_here(Step& step, Pending& pending) {
                                 answer.more);
   } else {
     auto object =
-        read_visible_object(keyspace_of(replica), step.tx.view, step.now.wall, pending.key);
+        pending.read_ahead.has_value()
+            ? absl::StatusOr<Object>(*std::exchange(pending.read_ahead, std::nullopt))
+            : read_visible_object(keyspace_of(replica), step.tx.view, step.now.wall, pending.key);
     status = object.status();
-    if (object.ok()) answer.items.push_back({pending.key, *std::move(object), {}});
+    // A replica empties an expired value by itself, which its state does not show. And ALL is to
+    // tell whether the stored objects really agree.
+    if (object.ok() && pending.answers.empty() && !pending.session.has_value() &&
+        pending.level != Level::kAll && std::ranges::all_of(object->versions, is_lasting))
+      pending.local_state = comparable_state(replica, pending.key);
+    if (object.ok()) answer.items.push_back({"", *std::move(object), {}});
   }
   if (!status.ok()) {
     step.effects.warnings.push_back(absl::StrCat("read: ", status.ToString()));
@@ -456,21 +524,27 @@ void Reads::on_read_request(Step& step, NodeIndex from, Partition partition,
     KV_MARK(kUnfitAsked);
     return;  // the coordinator asks another replica
   }
+  bool is_same =
+      request.state.has_value() && request.state == comparable_state(it->second, request.key);
+  if (KV_PLANTED(kSameUncompared)) is_same = request.state.has_value();
+  if (is_same) {
+    KV_MARK(kReadSame);
+    return step.effects.send(from, partition,
+                             ReadReply{request.request, {}, {}, it->second.state().floor, 0, true});
+  }
   auto object =
       read_visible_object(keyspace_of(it->second), step.tx.view, step.now.wall, request.key);
-  const absl::Status status = object.status();
-  std::vector<Item> items;
-  if (status.ok()) items.push_back({request.key, *std::move(object), {}});
-  const std::size_t bytes = bytes_of_values(items);
-  if (status.ok() && request.withhold_above != 0 && bytes > request.withhold_above)
-    step.effects.send(from, partition, ReadReply{request.request, {}, {}, {}, bytes});
-  else if (status.ok())
-    step.effects.send(
-        from, partition,
-        ReadReply{request.request, std::move(items.front().object),
-                  clock_for_read_of(it->second, request.key), it->second.state().floor});
-  else  // no answer: the coordinator asks another replica; damage is never passed on as absence
-    step.effects.warnings.push_back(absl::StrCat("read for a peer: ", status.ToString()));
+  // No answer after an error: the coordinator asks another replica, and never takes damage for absence.
+  if (!object.ok())
+    return step.effects.warnings.push_back(
+        absl::StrCat("read for a peer: ", object.status().ToString()));
+  const std::size_t bytes = bytes_of_values(*object);
+  if (request.withhold_above != 0 && bytes > request.withhold_above)
+    return step.effects.send(from, partition, ReadReply{request.request, {}, {}, {}, bytes});
+  step.effects.send(
+      from, partition,
+      ReadReply{request.request, *std::move(object), clock_for_read_of(it->second, request.key),
+                it->second.state().floor});
 }
 
 void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
@@ -502,7 +576,8 @@ void Reads::on_read_reply(Step& step, NodeIndex from, Partition partition, ReadR
   Answer answer{from, {}, false, std::move(reply.clock), reply.floor};
   answer.version = version;
   answer.withheld_bytes = reply.withheld_bytes;
-  answer.items.push_back({"", std::move(reply.object), {}});
+  answer.is_same = reply.is_same;
+  if (!reply.is_same) answer.items.push_back({"", std::move(reply.object), {}});
   take_answer(step, reply.request, partition, false, std::move(answer));
 }
 
@@ -523,6 +598,7 @@ void Reads::take_answer(Step& step, std::uint64_t request, Partition partition, 
   const auto asked = std::find_if(pending.waiting.begin(), pending.waiting.end(),
                                   [&](const Asked& one) { return one.node == answer.node; });
   if (asked == pending.waiting.end()) return;  // not asked, or has answered
+  if (answer.is_same && !pending.local_state.has_value()) return;
   if (!is_scan) latencies_.note(answer.node, elapsed_us(asked->at, step.now.mono), step.now.mono);
   if (answer.withheld_bytes > 0) return await_turn(step, it, answer.withheld_bytes);
   pending.waiting.erase(asked);
@@ -558,9 +634,10 @@ void Reads::on_peer_down(Step& step, NodeIndex peer) {
 }
 
 void Reads::set_wake(std::uint64_t request, Pending& pending, Instant at) {
-  wakes_.erase({pending.wake_at, request});
+  auto wake = wakes_.extract({pending.wake_at, request});
   pending.wake_at = std::min(at, pending.deadline);
-  wakes_.emplace(pending.wake_at, request);
+  wake.value().first = pending.wake_at;
+  wakes_.insert(std::move(wake));
 }
 
 void Reads::expire(Step& step) {
@@ -718,6 +795,16 @@ void Reads::finish(Step& step, Iterator it) {
     // Any write that these replicas have processed may be the reason why a key is missing.
     if (pending.session.has_value())
       for (const Answer& answer : pending.answers) reply.session.join(answer.clock);
+  } else if (pending.local_state.has_value() &&
+             std::all_of(pending.answers.begin() + 1, pending.answers.end(),
+                         [](const Answer& answer) { return answer.is_same; })) {
+    const Policy& policy = storage::policy_of(pending.key);
+    Answer& local = pending.answers.front();
+    for (const Answer& answer : pending.answers) local.floor = std::max(local.floor, answer.floor);
+    add_item(reply, step.tx, std::move(pending.key),
+             sole_answer(std::move(local.items.front().object), std::move(local.clock), local.floor,
+                         policy),
+             policy);
   } else {
     std::vector<ReplicaObject> objects = objects_of(pending);
     if (KV_PLANTED(kFirstAnswerWins) && !pending.session.has_value()) objects.resize(1);
@@ -734,14 +821,7 @@ void Reads::finish(Step& step, Iterator it) {
                       joined);
     if (pending.session.has_value())
       reply.session = needs_after_read(*pending.session, objects, joined, policy);
-    // A write with the token must not replace values that only an unchecked clock has hidden.
-    Clock hidden;
-    if (step.tx.doubt.is_unchecked)
-      for (const Version& version : joined.object.versions)
-        if (is_expired(version, step.tx.wall) && !is_emptied(version)) hidden.add(version.dot);
-    reply.items.push_back(to_read_item(pending.key, std::move(joined), policy, step.tx.earliest()));
-    Clock& seen = reply.items.back().token.context;
-    if (!hidden.empty()) seen = seen.minus(hidden);
+    add_item(reply, step.tx, std::move(pending.key), std::move(joined), policy);
   }
   step.effects.replies.push_back(std::move(reply));
   forget(it);

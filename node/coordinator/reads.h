@@ -8,6 +8,9 @@
 // is left all that are waited for are asked again, ever less often until the deadline, for what was
 // lost may have been the question or the answer.
 //
+// Two shortcuts serve most gets. At ONE, a replica here that is in sync answers at once. Above it, the
+// request names the state of the replica here, and a replica in the same state answers only "same".
+//
 // Replicas of this region are asked before all others. LOCAL asks no others, unless a session
 // needs what its region lacks.
 //
@@ -26,6 +29,7 @@
 // Every request gets exactly one reply. Not thread-safe: one shard owns it.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -58,6 +62,12 @@ class Reads {
         std::int64_t spare_after_ms, std::uint64_t first_request,
         std::int64_t repair_bytes_per_s = kRepairBytesPerS, Snapshots::Source snapshots = {},
         MergeStrings merge_strings = nullptr, ReadWindow window = ReadWindow());
+
+  // Allows "same" answers, for the partitions for which `has_transfers` is false. A replica's state
+  // does not determine its objects while a full transfer comes in.
+  void compare_states_unless(std::function<bool(Partition)> has_transfers) {
+    has_transfers_ = std::move(has_transfers);
+  }
 
   void start(Step& step, ClientGet get);
   void start(Step& step, ClientScan scan);
@@ -94,6 +104,7 @@ class Reads {
     std::optional<Hlc> reserved{};  // in preparation of a snapshot
     std::uint64_t version = 1;
     std::size_t withheld_bytes = 0;
+    bool is_same = false;  // It stands for a copy of the local answer.
   };
   struct Asked {
     NodeIndex node;
@@ -121,7 +132,8 @@ class Reads {
     bool from_one_replica = false;
     // With from_one_replica: the joined clocks of the first answers, which that replica must cover.
     std::optional<Clock> required{};
-    std::int64_t catch_up_ms = 0;  // How long the read last waited for such a replica.
+    std::int64_t catch_up_ms = 0;        // How long the read last waited for such a replica.
+    std::optional<Object> read_ahead{};  // The local object, if this step has read it already.
   };
   // One attempt to answer a query.
   struct Pending : Query {
@@ -135,9 +147,15 @@ class Reads {
     Instant spare_at = kNever;     // While a hedge is planned: when to ask a spare in any case.
     bool has_left_region = false;  // A LOCAL read has asked other regions for its session's writes.
     Turn turn = Turn::kNeedsNone;
+    // Set if other replicas may answer "same". The first answer is then the local one.
+    std::optional<std::uint64_t> local_state{};
   };
   using Iterator = std::map<std::uint64_t, Pending>::iterator;
 
+  // Answers a get at ONE from the replica here, and returns false if that cannot be done at once.
+  bool answer_directly(Step& step, Query& query);
+  // Returns the replica's state for "same" answers about the key, or nullopt if it has none to compare.
+  std::optional<std::uint64_t> comparable_state(const Replica& replica, std::string_view key) const;
   // Returns the reachable replicas, best first. The local one is included only if it is in sync.
   std::vector<NodeIndex> askable(Partition partition, Level level, Instant now) const;
   // Adjusts the candidates of a read of Redis keys while the replica here shows no whole state.
@@ -196,6 +214,7 @@ class Reads {
   const MergeStrings merge_strings_;
   ReadWindow window_;
   ReadCounters counters_;
+  std::function<bool(Partition)> has_transfers_;
   std::map<std::uint64_t, Pending> pending_;
   std::set<std::pair<Instant, std::uint64_t>> wakes_;
 };

@@ -92,6 +92,7 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
               Rng(Rng(rng_).next() ^ 2), options.max_pending, options.requests),
       scrub_(options.scrub, peer_states_, replicas_, Rng(rng_).next()),
       maintenance_(replicas_),
+      journal_(options_, replicas_),
       syncs_(options.sync_interval_ms),
       quarantine_(peer_states_, replicas_),
       skew_log_(peer_states_),
@@ -107,8 +108,11 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   const absl::Status synced = engine_.sync();
   if (!synced.ok()) return synced;
   storage::WriteBatch renewed;
-  const absl::StatusOr<bool> has_records = local_.load(keep_actors, is_same_disk, renewed);
+  storage::StoredJournal journal;
+  if (const absl::Status read = journal.read(engine_); !read.ok()) return read;
+  const absl::StatusOr<bool> has_records = local_.load(journal, keep_actors, is_same_disk, renewed);
   if (!has_records.ok()) return has_records.status();
+  journal_.recover(journal.rows(), engine_.position());
   const absl::Status loaded = redis_->recover(engine_, is_same_disk, renewed);
   if (!loaded.ok()) return loaded;
   const auto transfers_of = [this](Partition partition) {
@@ -120,6 +124,8 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
                                              transfers_of);
   replication_.emplace(options_.replication, peer_states_, replicas_, engine_, *sender_, *receiver_,
                        Rng(rng_.next()));
+  reads_.compare_states_unless(
+      [transfers_of](Partition partition) { return !transfers_of(partition).empty(); });
   inbox_.emplace(ReplicaInbox::Components{local_, hlc_, writes_, *redis_, *sender_, *receiver_,
                                           *replication_, scrub_, disk_filter_});
   add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, *redis_, strict_);
@@ -441,7 +447,8 @@ Effects& Core::flush(Now now) {
     membership_->flush(step);
   }
   sender_->flush(step);
-  persist(step);
+  store_replicas(step, maintained);
+  schedule_sync(step);
   next_replication_tick_ = replication_->next_wake();
   effects_.wake_at =
       std::min({router_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
@@ -473,7 +480,9 @@ bool Core::maintain(Step& step) {
     strict_.expire(step, std::exchange(local_.events().to_expire, {}));
   }
   if (!is_time) return false;
-  replication_->set_busy(std::exchange(client_events_, 0) >= kBusyClientEvents);
+  const bool is_busy = std::exchange(client_events_, 0) >= kBusyClientEvents;
+  replication_->set_busy(is_busy);
+  scrub_.set_busy(is_busy);
   replication_->maintain(step);
   peer_debts_.update(replicas_, step.now.mono);
   strict_.maintain(step.now.mono);
@@ -494,14 +503,21 @@ void Core::discard_corrupt(Step& step) {
   }
 }
 
-void Core::persist(Step& step) {
+void Core::store_replicas(Step& step, bool is_periodic) {
   ReplicaEvents& events = local_.events();
+  storage::JournalRow* const row = format() >= kJournalFormat ? &journal_.row() : nullptr;
   for (const Partition partition : events.changed)
-    if (replicas_.at(partition).flush(effects_.batch)) syncs_.mark_unsynced(partition);
+    if (replicas_.at(partition).flush(effects_.batch, row)) syncs_.mark_unsynced(partition);
+  journal_.flush(effects_.batch);
+  if (is_periodic && !disk_filter_.is_full(step.now.mono))
+    journal_.erase_if_obsolete(effects_.batch);
   events.changed.clear();
   events.logged = 0;
   if (auto warning = events.full_keys.take_warning(step.now.mono); warning.has_value())
     step.effects.warnings.push_back(*std::move(warning));
+}
+
+void Core::schedule_sync(Step& step) {
   if (step.outbox.wants_sync) syncs_.hurry();
   const bool has_unsynced_votes = redis_->flush(step) || strict_.awaits_sync() ||
                                   (membership_.has_value() && membership_->awaits_sync());

@@ -22,6 +22,7 @@
 #include "node/core/clock_skew_log.h"
 #include "node/core/events.h"
 #include "node/core/held_writes.h"
+#include "node/core/journal_writer.h"
 #include "node/core/local_replicas.h"
 #include "node/core/low_disk_filter.h"
 #include "node/core/maintenance.h"
@@ -180,8 +181,10 @@ class Core final : private RedisLayer::Host {
   bool maintain(Step& step);
   // Discards the corrupt replicas that peers can restore, and starts to rebuild them.
   void discard_corrupt(Step& step);
-  // Adds the records of changed replicas to the batch, and asks for a sync if one is due.
-  void persist(Step& step);
+  // Adds the changes of the replicas to the batch. `is_periodic` says that the periodic checks ran.
+  void store_replicas(Step& step, bool is_periodic);
+  // Asks for a sync if one is due.
+  void schedule_sync(Step& step);
 
   const CoreOptions options_;
   Ring ring_;
@@ -207,6 +210,7 @@ class Core final : private RedisLayer::Host {
   std::optional<Replication> replication_;  // recover() creates it.
   std::optional<Membership> membership_;    // recover() creates it in the shard that votes.
   MaintenanceScheduler maintenance_;
+  JournalWriter journal_;
   SyncScheduler syncs_;
   Quarantine quarantine_;
   PeerDebts peer_debts_;

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
 #include "node/ring/recovery.h"
+#include "node/storage/journal.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
 
@@ -86,14 +87,17 @@ absl::StatusOr<Claim> claim(storage::Engine& engine, const Identity& identity) {
 absl::Status check_placement(const storage::Engine& engine, const Ring& ring, NodeIndex self) {
   std::uint64_t keys = 0;
   std::uint64_t partitions = 0;
-  absl::Status damaged;
+  storage::StoredJournal journal;
+  absl::Status damaged = journal.read(engine);
+  if (!damaged.ok()) return absl::IsDataLoss(damaged) ? absl::OkStatus() : damaged;
   const std::string prefix = storage::replica_prefix();
   const absl::Status status = engine.scan(
       storage::Family::kMeta, prefix, storage::prefix_end(prefix), [&](auto key, auto value) {
-        const auto state = storage::decode_replica(value);
+        auto state = storage::decode_replica(value);
         damaged = state.status();
         if (!state.ok()) return false;
         const Partition partition = storage::partition_of_replica_key(key);
+        journal.extend(partition, *state);
         const bool is_here =
             partition.value < ring.all_partitions() && ring.is_replica(partition, self);
         if (is_here || state->live_keys == 0) return true;

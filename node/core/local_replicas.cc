@@ -11,15 +11,25 @@
 namespace kv {
 namespace {
 
-// Renews the actor of a replica that a removed node still has on its disk. Watchers tell by the
-// actors whether commits may have been lost.
-void renew_stored_actor(Partition partition, std::string_view record, Rng& rng,
-                        storage::WriteBatch& batch) {
+void replay_log(Replica& replica, const storage::StoredJournal::Replay& replay) {
+  if (!replay.sections.empty()) KV_MARK(kJournalReplayed);
+  for (const storage::JournalSection& section : replay.sections)
+    section.for_each_run([&](const storage::LogRun& run) { replica.log().replay(run); });
+}
+
+// Makes a replica that this node no longer holds independent of the journal. With `renewal`, it also
+// gets a new actor, by which watchers tell that commits may have been lost.
+void store_released(Partition partition, std::string_view record,
+                    const storage::StoredJournal& journal, Rng* renewal,
+                    storage::WriteBatch& batch) {
   auto state = storage::decode_replica(record);
   if (!state.ok()) return;
+  const auto replay = journal.extend(partition, *state);
   Replica replica(partition, *std::move(state), {});
-  replica.renew_actor(rng);
+  replay_log(replica, replay);
+  if (renewal != nullptr) replica.renew_actor(*renewal);
   replica.flush(batch);
+  replica.checkpoint(batch);
 }
 
 // Returns true if other nodes are known to have the node's data of the partition, because the node
@@ -30,23 +40,25 @@ bool has_left_in_order(const Ring& before, Partition partition, NodeIndex node) 
 
 }  // namespace
 
-absl::StatusOr<bool> LocalReplicas::load(bool keep_actors, bool is_same_disk,
-                                         storage::WriteBatch& batch) {
+absl::StatusOr<bool> LocalReplicas::load(const storage::StoredJournal& journal, bool keep_actors,
+                                         bool is_same_disk, storage::WriteBatch& batch) {
   bool has_records = false;
   for (std::uint32_t p = options_.shard; p < ring_.all_partitions(); p += options_.shards) {
     const Partition partition{static_cast<std::uint16_t>(p)};
     // A node that was given up as lost is still listed for the partitions that have not arrived
     // elsewhere.
     const bool holds = ring_.is_member(self_) && ring_.is_holder(partition, self_);
-    if (!holds && ring_.version() == 1) continue;
+    const bool may_have_left = ring_.version() > 1;
+    if (!holds && !may_have_left && !journal.mentions(partition)) continue;
     auto bytes = engine_.get(storage::Family::kMeta, storage::replica_key(partition));
     if (!bytes.ok()) return bytes.status();
     has_records |= bytes->has_value();
     if (!holds) {  // The partition has left, but the process may have died before erasing it.
-      if (bytes->has_value() && ring_.is_member(self_))
+      if (!bytes->has_value()) continue;
+      if (may_have_left && ring_.is_member(self_))
         leftovers_.insert(partition);
-      else if (bytes->has_value() && !keep_actors)
-        renew_stored_actor(partition, **bytes, rng_, batch);
+      else
+        store_released(partition, **bytes, journal, keep_actors ? nullptr : &rng_, batch);
       continue;
     }
     storage::ReplicaState state;
@@ -57,13 +69,17 @@ absl::StatusOr<bool> LocalReplicas::load(bool keep_actors, bool is_same_disk,
             absl::StrCat("partition ", p, ": replica record: ", decoded.status().message()));
       state = *std::move(decoded);
     }
-    restore(partition, std::move(state), keep_actors, is_same_disk, batch);
+    restore(partition, std::move(state), journal, keep_actors, is_same_disk, batch);
   }
   return has_records;
 }
 
-void LocalReplicas::restore(Partition partition, storage::ReplicaState state, bool keep_actors,
+void LocalReplicas::restore(Partition partition, storage::ReplicaState state,
+                            const storage::StoredJournal& journal, bool keep_actors,
                             bool is_same_disk, storage::WriteBatch& batch) {
+  const std::uint64_t recorded_keys = state.live_keys;
+  const auto replay = journal.extend(partition, state);
+  if (KV_PLANTED(kJournalOmitsCounts)) state.live_keys = recorded_keys;
   const bool is_new = state.actor.id == 0;
   const bool was_whole = !is_new && !state.rebuilding;
   const std::vector<NodeIndex> others = other_holders(partition);
@@ -75,6 +91,9 @@ void LocalReplicas::restore(Partition partition, storage::ReplicaState state, bo
   state.rebuilding |= may_lack_writes;
   Replica& replica = add(partition, std::move(state), others);
   replica.use_format(format(), ring_.format());
+  replay_log(replica, replay);
+  // After a change of the number of shards, another shard may erase the rows that were replayed.
+  if (replay.journal != storage::journal_actor(options_.shard)) replica.checkpoint(batch);
   if (!options_.put_aside.empty() && !was_whole) replica.note_lost_data();
   bool lost = !is_new && !keep_actors;
   if (KV_PLANTED(kActorKeptAfterLoss)) lost = false;
@@ -120,6 +139,7 @@ LocalReplicas::Changes LocalReplicas::follow_ring(const Ring& before, storage::W
     const Partition partition{static_cast<std::uint16_t>(p)};
     const bool holds = is != nullptr && ring_.is_holder(partition, self_);
     if (replicas_.contains(partition) && !holds) {
+      replicas_.at(partition).checkpoint(batch);
       release(partition);
       changes.released.insert(partition);
       // A node that was wrongly given up as lost keeps its data, which may be the only copy.

@@ -52,7 +52,9 @@ class LocalReplicas {
 
   // Loads the replicas, and returns whether the engine had a record of any. The flags are those of
   // Core::recover(). New actors go into `batch`, which must be durable before the first write.
-  absl::StatusOr<bool> load(bool keep_actors, bool is_same_disk, storage::WriteBatch& batch);
+  // So do the replicas that depend on the journal of another shard, which must not run before then.
+  absl::StatusOr<bool> load(const storage::StoredJournal& journal, bool keep_actors,
+                            bool is_same_disk, storage::WriteBatch& batch);
 
   // A partition that the node is to hold anew must start empty. This marks for erasure whatever is
   // left of such partitions of `next`, and returns the replicas that it had to release for that.
@@ -91,8 +93,9 @@ class LocalReplicas {
   Replica& add(Partition partition, storage::ReplicaState state,
                const std::vector<NodeIndex>& others);
   // Adds the replica whose state was stored at the start, or is empty if there was none.
-  void restore(Partition partition, storage::ReplicaState state, bool keep_actors,
-               bool is_same_disk, storage::WriteBatch& batch);
+  void restore(Partition partition, storage::ReplicaState state,
+               const storage::StoredJournal& journal, bool keep_actors, bool is_same_disk,
+               storage::WriteBatch& batch);
   // Adds an empty replica for a partition that is moving here.
   void create(Partition partition, const std::vector<NodeIndex>& others,
               storage::WriteBatch& batch);

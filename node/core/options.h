@@ -33,6 +33,8 @@ struct CoreOptions : RedisOptions {
   std::size_t max_pending = 10'000;
   // The length beyond which a partition's dot log is cut.
   std::uint64_t max_log_entries = 250'000;
+  // The number of rows at which the shard's journal is full (journal_writer.h).
+  std::uint64_t max_journal_rows = 1024;
   RequestLimits requests;
   // How many forwarded requests the router remembers in order to recognize repetitions.
   std::size_t max_remembered = Router::kRemembered;

@@ -76,13 +76,6 @@ ChangeRead::ChangeRead(Feed& feed, const Checkpoints& checkpoints, ChangesReques
   place_ = feed.unpark(first);
 }
 
-std::optional<storage::ReplicaState> ChangeRead::replica_of(Partition partition) const {
-  const auto record = feed_.engine().get(storage::Family::kMeta, storage::replica_key(partition));
-  if (!record.ok() || !record->has_value()) return std::nullopt;
-  auto state = storage::decode_replica(**record);
-  return state.ok() ? std::optional(*std::move(state)) : std::nullopt;
-}
-
 CursorRefusal ChangeRead::attach(Cursor& cursor, bool is_last_resort, WallMs wall) const {
   if (cursor.partition == feed_.hidden()) return CursorRefusal::kUnavailable;
   if (!has_room_ && !is_last_resort) return CursorRefusal::kImpaired;
@@ -91,7 +84,7 @@ CursorRefusal ChangeRead::attach(Cursor& cursor, bool is_last_resort, WallMs wal
   if (cursor.unverified.empty() && cursor.next.commit <= end && latest != nullptr &&
       latest->find(cursor.partition, cursor.actor) != nullptr)
     return CursorRefusal::kNone;  // the usual case needs no read
-  const auto replica = replica_of(cursor.partition);
+  const auto replica = checkpoints_.read_replica(cursor.partition);
   if (!replica.has_value()) return CursorRefusal::kUnavailable;
   if (is_catching_up(*replica) && !is_last_resort) return CursorRefusal::kImpaired;
   if (cursor.actor == Actor{}) {
@@ -231,7 +224,7 @@ CursorRefusal ChangeRead::move_on(Part& part, WallMs wall) const {
   cursor.next = std::max(cursor.next, place_.next);
   if (!part.states.empty()) {
     // After the states: it covers them, and shows that they are not of an erased replica.
-    const auto replica = replica_of(cursor.partition);
+    const auto replica = checkpoints_.read_replica(cursor.partition);
     if (!replica.has_value() || replica->actor != cursor.actor) return CursorRefusal::kUnavailable;
     cursor.maybe_delivered.join(replica->clock);
   }

@@ -40,7 +40,6 @@ class ChangeRead {
     std::map<std::string, KeyState, std::less<>> states{};
   };
 
-  std::optional<storage::ReplicaState> replica_of(Partition partition) const;
   CursorRefusal attach(Cursor& cursor, bool is_last_resort, WallMs wall) const;
   CursorRefusal take_over(Cursor& cursor, const storage::ReplicaState& replica) const;
   void refuse(Part& part, CursorRefusal refusal);

@@ -48,14 +48,27 @@ void Checkpoints::take(absl::FunctionRef<CorrectedTime()> read_time, bool with_e
   thin_out();
 }
 
+std::optional<storage::ReplicaState> Checkpoints::read_replica(Partition partition) const {
+  if (!journal_.catch_up().ok()) return std::nullopt;
+  const auto record = engine_.get(storage::Family::kMeta, storage::replica_key(partition));
+  if (!record.ok() || !record->has_value()) return std::nullopt;
+  auto state = storage::decode_replica(**record);
+  if (!state.ok()) return std::nullopt;
+  journal_.extend_clock(partition, *state);
+  return *std::move(state);
+}
+
 // A replica that cannot be read is left out.
 void Checkpoints::read_replicas(Checkpoint& checkpoint) const {
+  if (!journal_.catch_up().ok()) return;
   const auto add = [&](std::string_view key, std::string_view value) {
     auto state = storage::decode_replica(value);
-    if (!state.ok() || (is_catching_up(*state) && !state->clock.empty())) return true;
+    if (!state.ok()) return true;
+    const Partition partition = storage::partition_of_replica_key(key);
+    journal_.extend_clock(partition, *state);
+    if (is_catching_up(*state) && !state->clock.empty()) return true;
     checkpoint.bytes +=
         2 * sizeof(Checkpoint::Replica) + state->clock.runs().size() * sizeof(Clock::Run);
-    const Partition partition = storage::partition_of_replica_key(key);
     if (!is_catching_up(*state))
       checkpoint.replicas.emplace(partition,
                                   Checkpoint::Replica{state->actor, std::move(state->clock)});

@@ -11,6 +11,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "node/feed/cursor.h"
+#include "node/feed/journal_follower.h"
 #include "node/membership/clock_verdict.h"
 #include "node/storage/engine.h"
 #include "node/storage/record_codec.h"
@@ -42,7 +43,7 @@ class Checkpoints {
  public:
   static constexpr std::size_t kMaxCount = 64;
 
-  explicit Checkpoints(const storage::Engine& engine) : engine_(engine) {}
+  explicit Checkpoints(const storage::Engine& engine) : engine_(engine), journal_(engine) {}
 
   // `with_expiry` costs a seek for each partition; only the watchers of this node need it.
   void take(absl::FunctionRef<CorrectedTime()> read_time, bool with_expiry);
@@ -59,6 +60,9 @@ class Checkpoints {
   // The latest known position before which this replica has logged nothing that the cursor lacks.
   std::optional<Start> start_for(const Cursor& cursor, const storage::ReplicaState& current) const;
 
+  // Returns the replica's record with its current clock, or nullopt if there is none or a read fails.
+  std::optional<storage::ReplicaState> read_replica(Partition partition) const;
+
   std::size_t size() const { return all_.size(); }
 
  private:
@@ -67,7 +71,8 @@ class Checkpoints {
   void thin_out();
 
   const storage::Engine& engine_;
-  std::vector<Checkpoint> all_;  // the oldest first
+  mutable JournalFollower journal_;  // A cache.
+  std::vector<Checkpoint> all_;      // the oldest first
   WallMs highest_wall_{};
 };
 

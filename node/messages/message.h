@@ -131,6 +131,9 @@ struct ReadRequest {
   std::uint64_t request = 0;
   std::string key;
   std::uint64_t withhold_above = 0;  // bytes of values; 0: no limit
+  // Replica::state_digest() at the sender, which has read the key itself. A replica with the same
+  // digest has the same object, and says only that.
+  std::optional<std::uint64_t> state{};
   bool operator==(const ReadRequest&) const = default;
 };
 
@@ -140,6 +143,7 @@ struct ReadReply {
   Clock clock;                       // the replica clock, read at the same moment
   Hlc floor{};                       // the replica's floor (ReplicaState), read at the same moment
   std::uint64_t withheld_bytes = 0;  // if not 0, it says nothing but the size of the values
+  bool is_same = false;  // Object and clock are omitted, because they equal the asker's.
   bool operator==(const ReadReply&) const = default;
 };
 

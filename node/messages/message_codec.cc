@@ -102,6 +102,7 @@ void encode(const ReadRequest& request, Record& out) {
   out.mutable_read_request()->set_request(request.request);
   out.mutable_read_request()->set_key(request.key);
   out.mutable_read_request()->set_withhold_above(request.withhold_above);
+  if (request.state.has_value()) out.mutable_read_request()->set_state(*request.state);
 }
 
 void encode(const ReadReply& reply, Record& out) {
@@ -111,6 +112,7 @@ void encode(const ReadReply& reply, Record& out) {
   encode_clock(reply.clock, record->mutable_clock());
   record->set_floor(reply.floor.bits);
   record->set_withheld_bytes(reply.withheld_bytes);
+  record->set_same(reply.is_same);
 }
 
 void encode_write(const KeyWrite& write, Record::ForwardRequest* record) {
@@ -598,12 +600,13 @@ Retraction decode(Reader& in, const Record::Overwrite& record) {
 }
 
 ReadRequest decode(Reader& in, const Record::ReadRequest& record) {
-  return {record.request(), in.key(record.key()), record.withhold_above()};
+  return {record.request(), in.key(record.key()), record.withhold_above(),
+          record.has_state() ? std::optional(record.state()) : std::nullopt};
 }
 
 ReadReply decode(Reader& in, const Record::ReadReply& record) {
-  return {record.request(), in.object(record.object()), in.clock(record.clock()),
-          in.hlc(record.floor()), record.withheld_bytes()};
+  return {record.request(),       in.object(record.object()), in.clock(record.clock()),
+          in.hlc(record.floor()), record.withheld_bytes(),    record.same()};
 }
 
 ForwardRequest decode(Reader& in, const Record::ForwardRequest& record) {

@@ -16,7 +16,7 @@ std::string encode_message(const Message& message);
 absl::StatusOr<Message> decode_message(std::string_view bytes);
 
 // The partition that an encoded message is about, without decoding the rest; INVALID_ARGUMENT if it
-// names none.
+// names none. Not for a bundle.
 absl::StatusOr<Partition> partition_of_message(std::string_view bytes);
 
 }  // namespace kv

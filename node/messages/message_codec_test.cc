@@ -6,6 +6,8 @@
 #include "kv/v1/peer.pb.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
+#include "node/messages/bundle_codec.h"
+#include "node/messages/frames.h"
 #include "node/messages/group_codec.h"
 #include "node/storage/keys.h"
 
@@ -212,8 +214,10 @@ MessageBody any_body(std::size_t kind) {
     case 1:
       return any_ack();
     case 2:
-      return ReadRequest{*rc::gen::arbitrary<std::uint64_t>(), any_key(), up_to(9)};
+      return ReadRequest{*rc::gen::arbitrary<std::uint64_t>(), any_key(), up_to(9),
+                         coin() ? std::optional(up_to(9)) : std::nullopt};
     case 3:
+      if (coin()) return ReadReply{up_to(9), {}, {}, any_hlc(), 0, true};
       return ReadReply{up_to(9), any_object(), any_clock(), any_hlc(), up_to(9)};
     case 4:
       return any_forward_request();
@@ -403,6 +407,71 @@ RC_GTEST_PROP(MessageCodec, CutShortOrChangedItIsRefusedOrReadAsSomethingValid, 
     RC_ASSERT(decode_message(encode_message(*decoded)).value() == *decoded);
   else
     RC_ASSERT(decoded.status().code() == absl::StatusCode::kInvalidArgument);
+}
+
+// ---- Bundles ----------------------------------------------------------------------------------------------------------
+
+// Mostly of the kinds that a bundle holds.
+Message any_frequent_message() {
+  Message message{
+      Partition{static_cast<std::uint16_t>(up_to(300))}, {}, 1 + up_to(9) / 9, up_to(9)};
+  message.body = any_body(
+      *rc::gen::element(MessageVariant(Group{}).index(), MessageVariant(Ack{}).index(),
+                        MessageVariant(ReadRequest{}).index(), MessageVariant(ReadReply{}).index(),
+                        std::size_t{up_to(kKinds - 1)}));
+  if (auto* ack = std::get_if<Ack>(&message.body); ack != nullptr && coin())
+    *ack = {ack->dots, ack->durable, {}, ack->is_repeated, {}, ack->promised};
+  return message;
+}
+
+std::string frames_of(const std::vector<Message>& messages) {
+  FrameBuilder builder;
+  for (const Message& message : messages) {
+    if (std::string entry; encode_bundle_entry(message, entry))
+      builder.add_entry(entry, message.version);
+    else
+      builder.add_message(encode_message(message));
+  }
+  return builder.frames();
+}
+
+RC_GTEST_PROP(BundleCodec, MessagesArriveUnchangedAndInOrder, ()) {
+  std::vector<Message> sent(up_to(12));
+  for (Message& message : sent) message = any_frequent_message();
+  const std::string frames = frames_of(sent);
+  std::vector<Message> received;
+  const auto add = [&](Message&& message, std::size_t) { received.push_back(std::move(message)); };
+  std::string_view left = frames;
+  while (const auto frame = take_frame(left)) RC_ASSERT(decode_frame(frame->bytes, add).ok());
+  RC_ASSERT(left.empty());
+  RC_ASSERT(received == sent);
+}
+
+RC_GTEST_PROP(BundleCodec, ItAcceptsOnlyWhatAPeerMessageMayHold, ()) {
+  std::string bytes = frames_of({any_frequent_message()}).substr(kFrameHead);
+  RC_PRE(bytes.starts_with('\0'));
+  if (coin())
+    bytes.resize(1 + up_to(bytes.size() - 1));
+  else
+    bytes[1 + up_to(bytes.size() - 2)] = static_cast<char>(up_to(255));
+  const absl::Status status = decode_frame(bytes, [](Message&& message, std::size_t) {
+    RC_ASSERT(decode_message(encode_message(message)).value() == message);
+  });
+  RC_ASSERT(status.ok() || absl::IsInvalidArgument(status));
+}
+
+TEST(BundleCodec, TheAcknowledgementsOfManyPartitionsShareFramesOfBoundedSize) {
+  const auto count_frames = [](std::uint16_t acks) {
+    std::vector<Message> messages;
+    for (std::uint16_t i = 0; i < acks; ++i)
+      messages.push_back({Partition{i}, Ack{Clock{Dot{Actor{1}, 1}}}});
+    const std::string frames = frames_of(messages);
+    int count = 0;
+    for (std::string_view left = frames; take_frame(left).has_value();) ++count;
+    return count;
+  };
+  EXPECT_EQ(count_frames(64), 1);
+  EXPECT_EQ(count_frames(5000), 2);
 }
 
 // ---- What is refused --------------------------------------------------------------------------------------------------

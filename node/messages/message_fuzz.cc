@@ -4,10 +4,16 @@
 #include <string_view>
 
 #include "node/base/check.h"
+#include "node/messages/bundle_codec.h"
 #include "node/messages/message_codec.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
+  const absl::Status as_frame = kv::decode_frame(bytes, [](kv::Message&& each, std::size_t) {
+    const auto again = kv::decode_message(kv::encode_message(each));
+    KV_CHECK(again.ok() && *again == each, "a bundle holds only valid messages");
+  });
+  KV_CHECK(as_frame.ok() || absl::IsInvalidArgument(as_frame), "refused as wrong input");
   const auto routed = kv::partition_of_message(bytes);
   KV_CHECK(routed.ok() || routed.status().code() == absl::StatusCode::kInvalidArgument,
            "refused as wrong input");

@@ -1,7 +1,8 @@
-// Whether a replica's record has changed since it was last stored. Not thread-safe.
+// How much of a replica must be stored with the next commit. Not thread-safe.
 #pragma once
 
-#include <utility>
+#include <algorithm>
+#include <cstdint>
 
 #include "node/base/types.h"
 #include "node/replica/replica_events.h"
@@ -10,20 +11,27 @@ namespace kv {
 
 class DirtyMark {
  public:
+  enum class Level : std::uint8_t {
+    kClean,
+    kJournal,  // Only new dots and the counts have changed, which the journal can store.
+    kRecord,   // The replica record must be written.
+  };
+
   // `events` may be null; otherwise it must outlive this object.
   DirtyMark(Partition partition, ReplicaEvents* events) : partition_(partition), events_(events) {}
 
-  // Sets the mark, and asks the shard to flush the replica if it was not set.
-  void set() {
-    if (!std::exchange(is_set_, true) && events_ != nullptr) events_->changed.push_back(partition_);
+  // Raises the mark, and asks the shard to flush the replica if it was clean.
+  void set(Level level = Level::kRecord) {
+    if (level_ == Level::kClean && events_ != nullptr) events_->changed.push_back(partition_);
+    level_ = std::max(level_, level);
   }
-  // Clears the mark, and returns whether it was set.
-  bool take() { return std::exchange(is_set_, false); }
+  Level level() const { return level_; }
+  void clear() { level_ = Level::kClean; }
 
  private:
   Partition partition_;
   ReplicaEvents* events_;
-  bool is_set_ = false;
+  Level level_ = Level::kClean;
 };
 
 }  // namespace kv

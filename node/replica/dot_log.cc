@@ -13,27 +13,65 @@ namespace {
 
 constexpr std::uint64_t kFewDots = 4;
 
-// False: `visit` has said so.
-bool visit_within(const Clock::Run& run, Dot last, std::string_view value,
-                  storage::LogVisitor visit) {
-  return storage::visit_log_value(last, value, [&](Dot dot, const storage::LogEntry& entry) {
+// Returns a visitor that passes on only the entries of `run`.
+auto within(const Clock::Run& run, storage::LogVisitor visit) {
+  return [&run, visit](Dot dot, const storage::LogEntry& entry) {
     return dot.counter < run.first || dot.counter > run.last || visit(dot, entry);
-  });
+  };
 }
 
 }  // namespace
 
+const storage::LogGroup* DotLog::find_open(Actor actor) const {
+  for (const storage::LogGroup& group : open_)
+    if (group.last().actor == actor) return &group;
+  return nullptr;
+}
+
+storage::LogGroup& DotLog::open_group(Actor actor) {
+  for (storage::LogGroup& group : open_)
+    if (group.last().actor == actor) return group;
+  return open_.emplace_back();
+}
+
 void DotLog::add(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry) {
-  if (!open_.has_room_for(dot)) flush(batch);
-  if (!open_.empty()) KV_MARK(kLogGrouped);
-  open_.add(dot, entry);
+  storage::LogGroup* group = &open_group(dot.actor);
+  if (!group->has_room_for(dot)) {
+    flush(batch);
+    group = &open_.emplace_back();
+  }
+  if (!group->empty()) KV_MARK(kLogGrouped);
+  group->add(dot, entry);
   if (!has_groups_) flush(batch);
+}
+
+void DotLog::copy_open_groups(storage::WriteBatch& batch) const {
+  for (const storage::LogGroup& group : open_)
+    batch.put(Family::kLog, storage::log_key(partition_, group.last()), group.value());
 }
 
 void DotLog::flush(storage::WriteBatch& batch) {
   if (open_.empty()) return;
-  batch.put(Family::kLog, storage::log_key(partition_, open_.last()), open_.value());
+  copy_open_groups(batch);
   open_.clear();
+  dirty_.set();
+}
+
+DotLog::Runs DotLog::take_unjournaled() {
+  Runs runs;
+  for (storage::LogGroup& group : open_)
+    if (const auto run = group.take_new(); run.has_value()) runs.push_back(*run);
+  return runs;
+}
+
+void DotLog::replay(const storage::LogRun& run) {
+  if (KV_PLANTED(kReplayOmitsLog)) return;
+  storage::LogGroup& group = open_group(run.dots.actor);
+  storage::visit_log_run(run, [&](Dot dot, const storage::LogEntry& entry) {
+    group.add(dot, entry);
+    return true;
+  });
+  group.take_new();
 }
 
 // The value that names the run's last dot may be stored under a later one.
@@ -47,38 +85,39 @@ absl::Status DotLog::scan(const storage::View& view, const Clock::Run& run,
                    });
 }
 
-bool DotLog::visit_open(const Clock::Run& run, storage::LogVisitor visit) const {
-  return visit_within(run, open_.last(), open_.value(), visit);
-}
-
 absl::Status DotLog::visit(const storage::View& view, const Clock::Run& run,
                            storage::LogVisitor visit) const {
-  bool is_open_due = !open_.empty() && open_.last().actor == run.actor;
+  const storage::LogGroup* open = find_open(run.actor);  // Null once it has been visited.
+  if (open != nullptr && open->all().dots.first <= run.first && run.last <= open->last().counter) {
+    storage::visit_log_run(open->all(), within(run, visit));
+    return absl::OkStatus();
+  }
   bool goes_on = true;
   const absl::Status scanned = scan(view, run, [&](Dot last, std::string_view value) {
-    if (is_open_due && open_.last() < last) {
-      is_open_due = false;
-      goes_on = visit_open(run, visit);
-    }
-    goes_on = goes_on && visit_within(run, last, value, visit);
+    if (open != nullptr && open->last() < last)
+      goes_on = storage::visit_log_run(std::exchange(open, nullptr)->all(), within(run, visit));
+    goes_on = goes_on && storage::visit_log_value(last, value, within(run, visit));
     return goes_on;
   });
-  if (scanned.ok() && goes_on && is_open_due) visit_open(run, visit);
+  if (scanned.ok() && goes_on && open != nullptr)
+    storage::visit_log_run(open->all(), within(run, visit));
   return scanned;
 }
 
 // By single reads, for a scan ends at the first damage, also in tables that do not hold the key.
 absl::Status DotLog::visit_readable(const storage::View& view, const Clock::Run& run,
                                     storage::LogVisitor visit) const {
+  const storage::LogGroup* const open = find_open(run.actor);
   absl::Status status;
   for (Dot last{run.actor, run.first}; last.counter < run.last + storage::kMaxLogGroup;
        ++last.counter) {
-    const auto value = !open_.empty() && open_.last() == last
-                           ? std::optional(open_.value())
+    const auto value = open != nullptr && open->last() == last
+                           ? std::optional(open->value())
                            : view.get(Family::kLog, storage::log_key(partition_, last));
     if (!value.ok() && (status.ok() || absl::IsDataLoss(status))) status = value.status();
     if (!value.ok() || !value->has_value()) continue;
-    if (!visit_within(run, last, **value, visit) || last.counter >= run.last) break;
+    if (!storage::visit_log_value(last, **value, within(run, visit)) || last.counter >= run.last)
+      break;
   }
   return status;
 }

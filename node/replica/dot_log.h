@@ -1,7 +1,9 @@
 // The dot log of one replica: maps each dot to the key that it wrote, while a peer may lack the dot.
 //
-// Consecutive dots of one batch share a stored value (storage/log_codec.h) if the directory's format
-// allows it. Reads see entries that are not flushed yet, and return the engine's errors.
+// Consecutive dots share a stored value (storage/log_codec.h) if the directory's format allows it. Each
+// actor has one *open* group of entries in memory. It can stay open over many commits, while the
+// journal (storage/journal.h) makes its entries durable. Reads see open groups too, and return the
+// engine's errors.
 // Not thread-safe: part of one replica.
 #pragma once
 
@@ -9,7 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "node/base/types.h"
+#include "node/replica/dirty_mark.h"
 #include "node/storage/log_codec.h"
 #include "node/storage/view.h"
 
@@ -17,15 +21,27 @@ namespace kv {
 
 class DotLog {
  public:
-  explicit DotLog(Partition partition) : partition_(partition) {}
+  // Storing a group sets `dirty`, which must outlive the log. The record that is written then makes
+  // the group's sections in the journal obsolete, so that no entry is replayed after it was stored.
+  DotLog(Partition partition, DirtyMark& dirty) : partition_(partition), dirty_(dirty) {}
 
   // Lets entries share a stored value from now on.
   void allow_groups() { has_groups_ = true; }
 
-  // add() may buffer its entry. flush() moves the buffer into the batch, and drop_unflushed() clears it.
+  // Adds an entry to its actor's open group, after a flush() if it does not fit there.
   void add(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry);
+  // Moves all open groups into the batch.
   void flush(storage::WriteBatch& batch);
+  // Puts the same rows into a batch that is only read, and leaves the groups open.
+  void copy_open_groups(storage::WriteBatch& batch) const;
   void drop_unflushed() { open_.clear(); }
+  bool has_open_groups() const { return !open_.empty(); }
+
+  // Returns the open entries that the journal lacks. The views are valid until the log changes.
+  using Runs = absl::InlinedVector<storage::LogRun, 4>;
+  Runs take_unjournaled();
+  // Opens entries again that were read from the journal. They must come in the journal's order.
+  void replay(const storage::LogRun& run);
 
   // Visits the run's entries in ascending order, until `visit` returns false.
   absl::Status visit(const storage::View& view, const Clock::Run& run,
@@ -48,13 +64,15 @@ class DotLog {
   void forget_kept(storage::WriteBatch& batch, Dot dot) const;
 
  private:
-  bool visit_open(const Clock::Run& run, storage::LogVisitor visit) const;
+  const storage::LogGroup* find_open(Actor actor) const;
+  storage::LogGroup& open_group(Actor actor);  // Adds an empty group if the actor has none.
   absl::Status scan(const storage::View& view, const Clock::Run& run,
                     absl::FunctionRef<bool(Dot, std::string_view)> visit) const;
 
   Partition partition_;
+  DirtyMark& dirty_;
   bool has_groups_ = false;
-  storage::LogGroup open_;  // The entries that are not in the batch yet.
+  std::vector<storage::LogGroup> open_;  // None is empty.
 };
 
 }  // namespace kv

@@ -45,7 +45,8 @@ TEST(DotLog, NamesWhatWasAddedAndNotForgotten) {
   storage::MemoryEngine engine;
   storage::WriteBatch batch;
   const storage::View view(engine, batch);
-  DotLog log(Partition{0});
+  DirtyMark dirty(Partition{0}, nullptr);
+  DotLog log(Partition{0}, dirty);
   log.allow_groups();
   using Entries = std::map<Dot, std::string>;
   Entries model;

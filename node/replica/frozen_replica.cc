@@ -24,6 +24,7 @@ FrozenReplica::FrozenReplica(const Replica& replica, const storage::Engine& engi
     else
       uncommitted_.erase(family, name);
   }
+  replica.log().copy_open_groups(uncommitted_);
 }
 
 }  // namespace kv

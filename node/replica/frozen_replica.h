@@ -15,8 +15,8 @@ namespace kv {
 
 class FrozenReplica {
  public:
-  // `batch` holds the replica's uncommitted changes. If the copy's dot log is to be read, the
-  // original's must have been flushed into it. The engine outlives this object.
+  // `batch` holds the replica's uncommitted changes. Nothing is added to it, so a node with a full disk
+  // can still serve snapshots. The engine outlives this object.
   FrozenReplica(const Replica& replica, const storage::Engine& engine,
                 const storage::WriteBatch& batch);
 

@@ -62,7 +62,7 @@ class ObjectObserver {
   virtual void after_store(Transaction& tx, const ObjectChange& change) = 0;
 
   // Called by Replica::flush(), so that the observer can add changes that it has held back. It must
-  // not read. An observer with such changes calls Replica::mark_dirty().
+  // not read. An observer with such changes calls Replica::request_flush().
   virtual void flush(storage::WriteBatch& /*batch*/) {}
 
   // Called when the replica discards all its objects and indexes without reading them.

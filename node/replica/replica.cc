@@ -273,7 +273,7 @@ Replica::Replica(Partition partition, storage::ReplicaState state,
       state_(std::move(state)),
       dirty_(partition, events),
       durable_(state_.clock),
-      log_(partition),
+      log_(partition, dirty_),
       due_(storage::due_prefix(partition)),
       contexts_(partition),
       requests_(partition, state_.requests),
@@ -379,7 +379,7 @@ CopyHint Replica::commit(Transaction& tx, const ObjectChange& change) {
   // The versions that scrub restores were counted when they were written.
   if (change.cause == ChangeCause::kMend) was_live = is_live;
   if (KV_PLANTED(kKeysMiscounted) && !is_copy && !is_live) was_live = false;
-  if (recount(state_.live_keys, was_live, is_live)) mark_dirty();
+  if (recount(state_.live_keys, was_live, is_live)) request_flush();
 
   object_io_bytes_ += change.record.size();
   if (change.record.empty())
@@ -413,10 +413,10 @@ void Replica::reindex(storage::WriteBatch& batch, std::string_view key, const Ob
     return;
   const Perishables old = summarize_perishables(*this, before);
   const Perishables now = summarize_perishables(*this, after);
-  if (recount(state_.markers, old.has_tombstone, now.has_tombstone)) mark_dirty();
+  if (recount(state_.markers, old.has_tombstone, now.has_tombstone)) request_flush();
   if (state_.perishables.has_value() && old.digest != now.digest) {
     *state_.perishables ^= old.digest ^ now.digest;
-    mark_dirty();
+    request_flush();
   }
   for (const WallMs at : old.drop_times) due_.erase(batch, key, at);
   for (const WallMs at : now.drop_times) due_.add(batch, key, at);
@@ -451,11 +451,12 @@ void Replica::log_processed(storage::WriteBatch& batch, const std::string& key, 
                             const Clock& perishable,
                             std::span<const storage::RequestRecord> requests) {
   if (fresh.empty()) return;
-  mark_dirty();
+  request_flush();
   if (transactional_.contains(key))
     for (const Clock::Run& run : fresh.runs()) transactional_.on_processed({run.actor, run.last});
   if (peers_.empty()) {
     state_.pruned.join(fresh);  // nobody will ever ask for them
+    mark_dirty();
     return;
   }
   for_each_dot(fresh, [&](Dot dot) {
@@ -680,7 +681,7 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
     ready = conflicts_.take_back_seen(tx, to_delta(group, write));
   if (!ready.ok()) return record_if_corrupt(ready);
   KV_MARK(kWriteCopied);
-  mark_dirty();
+  request_flush();
   state_.clock.add(plain.dot);
   if (transactional_.contains(write.key)) transactional_.on_processed(plain.dot);
   storage::LogEntry entry{false, write.key};
@@ -1073,7 +1074,7 @@ void Replica::add_requests(Transaction& tx, std::span<const storage::RequestReco
 }
 
 void Replica::update_request_count() {
-  if (std::exchange(state_.requests, requests_.size()) != requests_.size()) mark_dirty();
+  if (std::exchange(state_.requests, requests_.size()) != requests_.size()) request_flush();
 }
 
 void Replica::mark_pruned(const Clock& dots, bool is_cut) {
@@ -1261,10 +1262,29 @@ void Replica::use_format(std::uint32_t directory_format, std::uint32_t voted) {
   expects_format_vote_ = voted < directory_format;
 }
 
-bool Replica::flush(storage::WriteBatch& batch) {
-  log_.flush(batch);
+bool Replica::flush(storage::WriteBatch& batch, storage::JournalRow* journal) {
   if (owner_ != nullptr) owner_->flush(batch);
-  if (!dirty_.take()) return false;
+  if (dirty_.level() == DirtyMark::Level::kClean) return false;
+  if (journal != nullptr && dirty_.level() == DirtyMark::Level::kJournal &&
+      state_.skipped.empty()) {
+    // A section needs a dot, because only its dots tell whether a later record includes it.
+    if (const DotLog::Runs runs = log_.take_unjournaled(); !runs.empty()) {
+      journal->add(partition_, state_, runs);
+      dirty_.clear();
+      return true;
+    }
+  }
+  store_record(batch);
+  return true;
+}
+
+void Replica::checkpoint(storage::WriteBatch& batch) {
+  if (log_.has_open_groups()) store_record(batch);
+}
+
+void Replica::store_record(storage::WriteBatch& batch) {
+  log_.flush(batch);
+  dirty_.clear();
   if (!state_.skipped.empty()) state_.skipped = state_.skipped.minus(state_.clock);
   std::string record = storage::encode_replica(state_);
   if (KV_PLANTED(kRecordForgetsSome) && state_.clock.count() % 64 == 63) {
@@ -1273,7 +1293,6 @@ bool Replica::flush(storage::WriteBatch& batch) {
     record = storage::encode_replica(lacking);
   }
   batch.put(Family::kMeta, storage::replica_key(partition_), record);
-  return true;
 }
 
 }  // namespace kv

@@ -27,6 +27,7 @@
 #include "absl/status/statusor.h"
 #include "node/base/flat_map.h"
 #include "node/base/limits.h"
+#include "node/base/partition_map.h"
 #include "node/base/rng.h"
 #include "node/base/time.h"
 #include "node/messages/group_codec.h"
@@ -44,6 +45,7 @@
 #include "node/replica/step.h"
 #include "node/replica/transactional_keys.h"
 #include "node/resolution/policy.h"
+#include "node/storage/journal.h"
 #include "node/storage/keys.h"
 #include "node/storage/plain_record.h"
 #include "node/storage/record_codec.h"
@@ -61,7 +63,7 @@ using Transfers = std::vector<Transfer>;
 
 class Replica {
  public:
-  // `state` is the recovered replica record, or a new one. `others` are the partition's other
+  // `state` is what was recovered from the record and the journal, or a new one. `others` are the partition's other
   // replicas. `events` may be null; otherwise it must outlive the replica.
   Replica(Partition partition, storage::ReplicaState state, const std::vector<NodeIndex>& others,
           ReplicaEvents* events = nullptr);
@@ -74,7 +76,7 @@ class Replica {
   // ---- Clocks and counts --------------------------------------------------------------------------
 
   Partition partition() const { return partition_; }
-  // Returns the replica record: the actor, the clocks, the counts and the acceptor's state.
+  // Returns what the replica record and the journal store: the actor, the clocks, the counts and the acceptor's state.
   const storage::ReplicaState& state() const { return state_; }
   Actor actor() const { return state_.actor; }
   // Returns the dot that the next local write will get.
@@ -108,6 +110,10 @@ class Replica {
   absl::Status read_range(const storage::View& view, std::string_view from, std::string_view end,
                           std::size_t max_items, std::size_t max_bytes, std::vector<Item>& items,
                           bool& more) const;
+
+  // Returns a digest that is equal on two replicas only if they store the same object under `key`,
+  // or nullopt if the clock does not determine what is stored. It says nothing during a full transfer.
+  std::optional<std::uint64_t> state_digest(std::string_view key, const Policy& policy) const;
 
   // For an owner that reads records itself. checked() passes on the result of such a read, and
   // decode() parses a record, where empty means absent. Both mark the replica corrupt on DATA_LOSS.
@@ -290,11 +296,17 @@ class Replica {
   // Records that all dots of `clock` are on this node's disk.
   void note_durable(const Clock& clock);
 
-  // Adds pending log entries to the batch, and the replica record if it has changed. Returns whether
-  // it has. Must be called before the batch is committed.
-  bool flush(storage::WriteBatch& batch);
+  // Stores what has changed, and returns whether anything has. Must be called before the batch is
+  // committed. If there is a `journal` row and it can take the changes, they go there. Otherwise the
+  // replica record and the log entries go into the batch.
+  bool flush(storage::WriteBatch& batch, storage::JournalRow* journal = nullptr);
+  // Stores the record and the log entries if the journal has some of them, so that the replica no
+  // longer depends on the journal.
+  void checkpoint(storage::WriteBatch& batch);
   // Asks the shard for a flush(), and makes that write the replica record.
   void mark_dirty() { dirty_.set(); }
+  // Asks the shard for a flush(). That may write only to the journal.
+  void request_flush() { dirty_.set(DirtyMark::Level::kJournal); }
 
   // Allows the replica to store records in the directory's format, and to send peers records in the
   // format that the cluster has voted for.
@@ -373,20 +385,18 @@ class Replica {
   // Joins each local object that a page of a full transfer omits with an empty one.
   absl::Status apply_absent(Transaction& tx, const SyncPage& page);
 
-  // Returns a digest that is equal on two replicas only if they store the same object under `key`,
-  // or nullopt if the clock does not determine what is stored.
-  std::optional<std::uint64_t> state_digest(std::string_view key, const Policy& policy) const;
-
   // Returns the engine's key for an object. It is valid until the next call.
   std::string_view object_key(std::string_view key);
   // True if there is no request id, or no record has its name, so that the write cannot be a duplicate.
   absl::StatusOr<bool> is_new_request(const storage::View& view,
                                       const std::optional<RequestId>& id) const;
   void add_requests(Transaction& tx, std::span<const storage::RequestRecord> requests);
-  // Copies the size of the request index into the replica record.
+  // Copies the size of the request index into the state.
   void update_request_count();
   // Ends the rebuild if the replica has caught up.
   void end_rebuilding();
+  // Puts the log's open groups and the replica record into the batch.
+  void store_record(storage::WriteBatch& batch);
 
   Partition partition_;
   ReplicaEvents* events_;
@@ -422,7 +432,7 @@ class Replica {
 };
 
 // The replicas of a shard. Their addresses are stable, so an owner can keep a reference.
-using Replicas = std::map<Partition, Replica>;
+using Replicas = PartitionMap<Replica>;
 
 // Returns a random actor other than 0.
 Actor fresh_actor(Rng& rng);

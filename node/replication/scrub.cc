@@ -11,6 +11,8 @@ namespace kv {
 namespace {
 
 constexpr std::uint32_t kTries = 8;
+// On a busy shard, a failed attempt counts as this many, and is followed by as many pauses.
+constexpr std::uint32_t kBusyTryCost = 4;
 
 // Values are compared if they expire at least so much later, by every replica's clock.
 constexpr std::int64_t kExpiryMarginMs = 60'000;
@@ -260,7 +262,9 @@ void Scrub::advance(const Range& range) {
 
 void Scrub::retry_or_advance(const Range& range) {
   if (!replicas_.at(range.partition).peers().empty()) {
-    if (++tries_ < kTries) return;
+    tries_ += is_busy_ ? kBusyTryCost : 1;
+    if (is_busy_) next_ = after_ms(next_, (kBusyTryCost - 1) * options_.pause_ms);
+    if (tries_ < kTries) return;
     KV_MARK(kScrubSkipped);
     ++counters_.skipped;
   }

@@ -12,7 +12,7 @@
 // whose context is ahead of its replica's clock, because replicas may differ in it until the dot is known.
 // A value with a TTL is restored even if most replicas lack it: wrong clocks may have erased it there.
 // While a partition is written its replicas' clocks are seldom equal; a range is tried a few times, and then left to the next
-// pass.
+// pass. A busy shard tries it less often, since that rarely succeeds.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -53,6 +53,7 @@ class Scrub {
 
   void tick(Step& step);             // begins the next range, gives up replies that are overdue
   void forget(Partition partition);  // it is not held here any more
+  void set_busy(bool is_busy) { is_busy_ = is_busy; }  // with the requests of clients
   Instant next_wake() const;
 
   // From `from`, for a partition that both hold a replica of. Another status than OK: this node could not read its disk.
@@ -91,6 +92,7 @@ class Scrub {
   Partition partition_{0};  // where the pass is
   std::string after_;       // the last key that has been covered there
   std::uint32_t tries_ = 0;
+  bool is_busy_ = false;
   std::optional<Range> range_;
   Instant next_;  // when the next range may begin
   ScrubCounters counters_;

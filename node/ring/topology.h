@@ -31,6 +31,10 @@ constexpr std::uint32_t kAttemptsFormat = 4;
 constexpr std::uint32_t kEndedLivesFormat = 4;
 // The first in which every page of a full transfer names the sender's stable dots.
 constexpr std::uint32_t kStableDotsFormat = 4;
+// The first format of a directory that may have a journal (node/storage/journal.h).
+constexpr std::uint32_t kJournalFormat = 4;
+// The first format under which nodes send each other bundles (node/messages/bundle_codec.h).
+constexpr std::uint32_t kBundlesFormat = 4;
 
 // Versions of generation g lie above g times this. So what a lost region has decided meanwhile
 // never looks later than the recovery that gave it up.

@@ -12,8 +12,8 @@
 #include "node/api/peer/limits.h"
 #include "node/api/peer/send_queues.h"
 #include "node/core/identity.h"
+#include "node/messages/bundle_codec.h"
 #include "node/messages/frames.h"
-#include "node/messages/message_codec.h"
 #include "node/ring/topology_codec.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/rocksdb/machine_memory.h"
@@ -137,16 +137,15 @@ bool PeerNetwork::is_congested(std::size_t unsent) const {
 }
 
 void PeerNetwork::receive(NodeIndex from, std::string_view bytes) {
-  auto message = decode_message(bytes);
-  if (!message.ok()) {
-    refused_messages_.met(ring().node_id(from),
-                          absl::StrCat("messages of ", ring().node_id(from),
-                                       " are rejected: ", std::string(message.status().message())));
-    return;
-  }
-  if (message->partition.value >= ring().all_partitions()) return;
-  Shard& shard = shards_.of(message->partition);
-  shard.post(FromPeer{from, *std::move(message)}, bytes.size());
+  const absl::Status decoded = decode_frame(bytes, [&](Message&& message, std::size_t size) {
+    if (message.partition.value >= ring().all_partitions()) return;
+    Shard& shard = shards_.of(message.partition);
+    shard.post(FromPeer{from, std::move(message)}, size);
+  });
+  if (decoded.ok()) return;
+  refused_messages_.met(ring().node_id(from),
+                        absl::StrCat("messages of ", ring().node_id(from),
+                                     " are rejected: ", std::string(decoded.message())));
 }
 
 // Some node answers, or wants to be let in.

@@ -31,6 +31,7 @@
 #include "node/runtime/rocksdb/stall_log.h"
 #include "node/runtime/shard/cache_shares.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/outgoing_frames.h"
 #include "node/runtime/shard/pause_detector.h"
 #include "node/runtime/shard/shard.h"
 #include "node/runtime/shard/ticker.h"
@@ -130,6 +131,8 @@ struct Server::Impl {
   DataDirectory directory;
   std::unique_ptr<WatchHub> watch_hub;
   PubSub pubsub;
+  OutgoingFrames outgoing{
+      [this](NodeIndex to, const std::string& frames) { network->send(to, frames); }};
   std::unique_ptr<Shards> shards;
   std::vector<std::shared_ptr<void>> memory_sources;
   std::unique_ptr<Readiness> readiness;
@@ -250,9 +253,7 @@ absl::Status Server::Impl::recover_shards() {
     shard.on_shown = [this, i](std::uint64_t version) {
       if (rings->on_shown(i, version)) network->follow_ring();
     };
-    all.push_back(std::make_unique<Shard>(
-        shard, ring(), self, directory.engine(),
-        [this](NodeIndex to, const std::string& frames) { network->send(to, frames); }));
+    all.push_back(std::make_unique<Shard>(shard, ring(), self, directory.engine(), outgoing));
   }
   shards = std::make_unique<Shards>(std::move(all));
   const Claim& claimed = directory.claimed();
@@ -645,6 +646,7 @@ void Server::stop() {
   if (impl.network != nullptr) impl.network->stop();
   if (impl.shards != nullptr)
     for (const auto& shard : impl.shards->all()) shard->stop();
+  impl.outgoing.stop();
   if (impl.operations == nullptr) return;
   const absl::Status recorded =
       record_clean_stop(impl.directory.engine(), impl.directory.identity());

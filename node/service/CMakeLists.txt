@@ -1,4 +1,4 @@
-kv_library(kv_request_meter SRCS admission/request_meter.cc DEPS kv_base)
+kv_library(kv_request_meter SRCS admission/request_meter.cc DEPS kv_base PRIVATE_DEPS kv_shards)
 kv_library(kv_service SRCS operations/batch_call.cc operations/batch_order.cc operations/batch_sessions.cc buckets/bucket_limits.cc buckets/buckets.cc cluster/cluster_control.cc convert.cc buckets/declared_databases.cc cluster/inspection.cc cluster/last_backup.cc cluster/layout.cc operations/operations.cc operations/operations_backup.cc operations/operations_merged.cc operations/operations_redis.cc operations/page_call.cc cluster/region_warnings.cc operations/snapshot.cc status.cc watch/watch_hub.cc watch/watch_messages.cc watch/watch_sources.cc
            DEPS kv_shards kv_feed kv_merge kv_proto_api kv_request_meter PRIVATE_DEPS kv_config kv_log kv_asio kv_proto_records)
 kv_library(kv_admission SRCS admission/admission.cc admission/audited_changes.cc operations/scan_stream.cc admission/user_bill.cc watch/watch_stream.cc DEPS kv_access kv_service)

@@ -2,6 +2,7 @@
 //
 //   objects  partition (2), storage key                  -> ObjectRecord
 //   log      partition (2), actor (8), counter (8)       -> entries of the dot log, up to that dot (log_codec.h)
+//            0xffff, shard + 1 (8), number (8)           -> a row of the journal (journal.h)
 //   meta     'r', partition (2)                          -> ReplicaRecord
 //            'c', partition (2), storage key             -> nothing: an object that keeps a context
 //            'd', partition (2), time (8), storage key   -> nothing: a version to be dropped at that time

@@ -1,5 +1,7 @@
 #include "node/storage/log_codec.h"
 
+#include <utility>
+
 #include "node/base/bytes.h"
 #include "node/base/check.h"
 
@@ -59,9 +61,19 @@ std::string LogGroup::value() const {
   return out.append(entries_);
 }
 
-void LogGroup::clear() {
-  entries_.clear();
-  count_ = 0;
+std::optional<LogRun> LogGroup::take_new() {
+  if (taken_count_ == count_) return std::nullopt;
+  LogRun run = all();
+  run.dots.first += std::exchange(taken_count_, count_);
+  run.entries.remove_prefix(std::exchange(taken_bytes_, entries_.size()));
+  return run;
+}
+
+bool visit_log_run(const LogRun& run, LogVisitor visit) {
+  ByteReader in(run.entries);
+  for (Dot dot{run.dots.actor, run.dots.first}; dot.counter <= run.dots.last; ++dot.counter)
+    if (!visit(dot, entry_in(in.sized()))) return false;
+  return true;
 }
 
 Clock::Run dots_in_log_value(Dot last, std::string_view value) {
@@ -74,9 +86,8 @@ Clock::Run dots_in_log_value(Dot last, std::string_view value) {
 bool visit_log_value(Dot last, std::string_view value, LogVisitor visit) {
   ByteReader in(value);
   if (in.byte() != kGroup) return visit(last, entry_in(value));
-  for (std::uint64_t left = in.varint(); left > 0; --left)
-    if (!visit({last.actor, last.counter - left + 1}, entry_in(in.sized()))) return false;
-  return true;
+  const Clock::Run dots{last.actor, last.counter - in.varint() + 1, last.counter};
+  return visit_log_run({dots, in.bytes(in.left())}, visit);
 }
 
 }  // namespace kv::storage

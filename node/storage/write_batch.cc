@@ -64,11 +64,18 @@ WriteBatch::WriteBatch() = default;
 WriteBatch::WriteBatch(WriteBatch&& other) noexcept = default;
 WriteBatch::~WriteBatch() = default;
 
-WriteBatch::WriteBatch(const WriteBatch& other)
-    : ranges_(other.ranges_), erases_live_range_(other.erases_live_range_), format_(other.format_) {
-  for (const auto& [key, theirs] : other.changes()) {
-    change(key.first, key.second).announced = theirs.announced;
-    if (theirs.value.has_value()) put(key.first, key.second, *theirs.value);
+WriteBatch::WriteBatch(const WriteBatch& other) { append(other); }
+
+void WriteBatch::append(const WriteBatch& later) {
+  for (const Range& range : later.ranges_) erase_obsolete_range(range.family, range.from, range.to);
+  erases_live_range_ |= later.erases_live_range_;
+  format_ = std::max(format_, later.format_);
+  for (const auto& [key, theirs] : later.changes()) {
+    if (theirs.value.has_value())
+      put(key.first, key.second, *theirs.value);
+    else
+      erase(key.first, key.second);
+    if (theirs.announced.has_value()) announce(key.second, *theirs.announced);
   }
 }
 

@@ -63,6 +63,8 @@ class WriteBatch {
   // least. Releases that do not know the format cannot open it from then on.
   void require_format(std::uint32_t format) { format_ = format; }
   std::uint32_t format() const { return format_; }
+  // Adds all that `later` changes and announces, as if it had been done to this batch.
+  void append(const WriteBatch& later);
   void clear();
 
   bool empty() const { return changes().empty() && ranges_.empty(); }

@@ -82,7 +82,9 @@ bool DiskFaults::rot(std::size_t node, std::size_t number) {
   for (const Family family : {Family::kObjects, Family::kLog})
     cluster_.disks().engine(node).inspect(family, "", "",
                                           [&](std::string_view key, std::string_view) {
-                                            keys.emplace_back(family, key);
+                                            // A corrupt journal stops the start, as a corrupt record does.
+                                            if (!storage::is_journal_key(family, key))
+                                              keys.emplace_back(family, key);
                                             return true;
                                           });
   if (keys.empty()) return false;

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "jepsen-style-tests/simulation/oracle.h"
+#include "node/core/testing/journal_sections.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {
@@ -58,6 +59,19 @@ void Watchers::on_commit(
   if (watchers_.empty() || !watchers_[node].token.has_value()) return;
   std::map<std::pair<Partition, std::string>, Clock> dots;
   const std::string hidden = storage::partition_prefix(cluster_.ring().catalog());
+  const auto expect_logged = [&](Partition partition) {
+    return [&, partition](Dot dot, const storage::LogEntry& entry) {
+      if (partition != cluster_.ring().catalog() && !was_known(partition, dot) &&
+          !is_deferrable(partition, dot))
+        dots[{partition, std::string(entry.storage_key)}].add(dot);
+      return true;
+    };
+  };
+  for_each_journal_section(batch, [&](const storage::JournalSection& section) {
+    section.for_each_run([&](const storage::LogRun& run) {
+      storage::visit_log_run(run, expect_logged(section.partition()));
+    });
+  });
   for (const auto& [key, change] : batch.changes()) {
     const auto& value = change.value;
     if (key.first == storage::Family::kObjects && value.has_value() &&
@@ -88,14 +102,9 @@ void Watchers::on_commit(
           dots[{partition, std::string(key.second.substr(hidden.size()))}].add(dot);
       });
     if (key.first != storage::Family::kLog || !value.has_value()) continue;
-    if (key.second.starts_with(hidden)) continue;
-    const Partition partition = partition_at_start(key.second);
+    if (storage::is_journal_key(key.first, key.second)) continue;
     storage::visit_log_value(storage::dot_of_log_key(key.second), *value,
-                             [&](Dot dot, const storage::LogEntry& entry) {
-                               if (!was_known(partition, dot) && !is_deferrable(partition, dot))
-                                 dots[{partition, std::string(entry.storage_key)}].add(dot);
-                               return true;
-                             });
+                             expect_logged(partition_at_start(key.second)));
   }
   for (auto& [key, clock] : dots)
     watchers_[node].expected.emplace_back(key.second, std::move(clock));

@@ -7,6 +7,7 @@
 #include "kv/v1/peer.pb.h"
 #include "node/messages/frames.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/foreground_load.h"
 
 namespace kv {
 namespace {
@@ -61,6 +62,7 @@ std::string heartbeat_frame(std::uint64_t sent_us) {
   const Now now = corrected_now().now;
   control.mutable_heartbeat()->set_wall_ms(now.machine.ms);
   control.mutable_heartbeat()->set_correction_ms(now.wall.ms - now.machine.ms);
+  control.mutable_heartbeat()->set_busy(ForegroundLoad::of_process().is_node_busy(now.mono));
   return frame_of(control);
 }
 
@@ -91,7 +93,7 @@ std::optional<PeerControl> decode_control(std::string_view bytes) {
   if (frame.has_hello()) control.hello = identity_of(frame.hello());
   if (frame.has_heartbeat())
     control.heartbeat = {frame.heartbeat().sent_us(), WallMs{frame.heartbeat().wall_ms()},
-                         frame.heartbeat().correction_ms()};
+                         frame.heartbeat().correction_ms(), frame.heartbeat().busy()};
   control.refused = frame.refused();
   if (!frame.compressed().empty()) control.compressed = std::move(*frame.mutable_compressed());
   return control;

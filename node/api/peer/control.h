@@ -15,6 +15,7 @@ struct PeerControl {
     std::uint64_t sent_us = 0;
     WallMs wall;
     std::int64_t correction_ms = 0;
+    bool is_busy = false;  // See ForegroundLoad.
   };
   std::optional<Heartbeat> heartbeat{};
   std::string refused{};     // the reason; empty: it is not

@@ -29,6 +29,7 @@
 #include "node/base/limits.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/foreground_load.h"
 #include "node/runtime/shard/shard.h"
 #include "node/runtime/shard/thread_name.h"
 #include "node/runtime/tls/handshake.h"
@@ -179,8 +180,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   }
 
   void hear(const std::vector<Frame>& frames) {
-    const Shard::Turn turn(listener.reader_count == 0 ? Shard::Turn::Length::kBrief
-                                                      : Shard::Turn::Length::kNone);
+    const Shard::Turn turn(Shard::Turn::Length::kBrief);
     for (const Frame& frame : frames) {
       if (is_refused) return;  // it is to read why
       if (!peer.has_value())
@@ -201,7 +201,10 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   }
 
   void hear_control(const PeerControl& control, std::size_t bytes) {
-    if (control.heartbeat.has_value()) answer_heartbeat(control.heartbeat->sent_us);
+    if (control.heartbeat.has_value()) {
+      answer_heartbeat(control.heartbeat->sent_us);
+      if (control.heartbeat->is_busy) ForegroundLoad::of_process().note_busy_peer(monotonic_now());
+    }
     if (control.compressed.empty()) return;
     listener.handlers.on_compressed(*peer, bytes);
     const absl::Status taken = decompressor.take(

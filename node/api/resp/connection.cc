@@ -21,6 +21,7 @@
 #include "node/redis/table/arguments.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/foreground_load.h"
 #include "node/runtime/tls/refusals.h"
 
 namespace kv {
@@ -374,6 +375,7 @@ void RedisConnection::write() {
   is_executing_ = false;
   memory_.set_served(false);
   access_.counts.add(samples_.data() + first_, samples_.data() + next_);
+  ForegroundLoad::of_process().count_requests(next_ - first_);
   log_slow_commands(*client_, {samples_.data(), next_}, first_, sent_);
   const std::size_t last = std::min(next_, lost_.load());
   if (first_ + 1 == last && outgoing_.empty()) outgoing_.swap(answers_[first_++]);

@@ -166,6 +166,19 @@ TEST_P(AtomicRepair, WorksWithinOneRegion) {
   expect_catch_up();
 }
 
+// A simulated node dies if a commit fails.
+TEST_P(AtomicRepair, IsServedWithoutACommitByANodeWithAFullDisk) {
+  sim::Cluster& cluster = fall_behind({"eu", "eu"});
+  append(3);  // Their log entries are only in the journal.
+  cluster.nodes().deliver(kWriter, 0, DiskSpaceChanged{"disk full", kNever});
+  cluster.run_for(500);
+  cluster.disks().engine(kWriter).set_faults({.commit = absl::ResourceExhaustedError("disk full")});
+  ASSERT_TRUE(heal_until_installing());
+  EXPECT_TRUE(cluster.nodes().is_up(kWriter));
+  ASSERT_TRUE(cluster.run_until([&] { return !is_installing(); }, 20'000));
+  EXPECT_EQ(shown_at(kReader), appended_);
+}
+
 TEST_P(AtomicRepair, CrossesTheLinkOnceForARegion) {
   fall_behind({"eu", "us", "us", "us"}).network().heal_all();
   expect_catch_up();

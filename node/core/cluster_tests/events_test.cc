@@ -85,10 +85,7 @@ class OneCore : public testing::Test {
     const Dot dot{kForeign, counter};
     return {kKey, {dot, Hlc{hlc}, "foreign"}, Clock{dot}, wants_durable};
   }
-  storage::ReplicaState stored() {
-    return storage::decode_replica(**engine_.get(storage::Family::kMeta, storage::replica_key(kP)))
-        .value();
-  }
+  storage::ReplicaState stored() { return storage::read_replica_state(engine_, kP).value(); }
 
   CoreOptions options_;
   Ring ring_;

@@ -47,6 +47,11 @@ class LargeReads : public ::testing::Test {
 TEST_F(LargeReads, OnlyAWindowOfValuesIsOnItsWayAlsoToANodeWithoutAReplica) {
   for (std::size_t node = 0; node < 4; ++node) {
     begin(4);
+    WriteOptions expiring;  // Otherwise equal replicas would send no value at all.
+    expiring.ttl_ms = 3'600'000;
+    ASSERT_EQ(cluster_->clients().write_now(0, "large", value_, expiring).outcome,
+              Outcome::kApplied);
+    cluster_->run_for(1000);
     std::vector<int> values(4);
     for (std::size_t from = 0; from < 4; ++from)
       cluster_->network().hold(from, node, [&values, from](const Message& message) {

@@ -100,17 +100,39 @@ bool ClusterInspector::is_skewed(std::size_t node) const {
   return false;
 }
 
+namespace {
+
+// Reads an engine regardless of its damage and faults.
+class Faultless final : public storage::Readable {
+ public:
+  explicit Faultless(const storage::MemoryEngine& engine) : engine_(engine) {}
+
+  absl::StatusOr<std::optional<std::string>> get(storage::Family family,
+                                                 std::string_view key) const override {
+    std::optional<std::string> found;
+    engine_.inspect(family, key, storage::next_key(key), [&](auto, std::string_view value) {
+      found = value;
+      return false;
+    });
+    return found;
+  }
+
+  absl::Status scan(storage::Family family, std::string_view from, std::string_view to,
+                    const storage::Visitor& visit) const override {
+    engine_.inspect(family, from, to, visit);
+    return absl::OkStatus();
+  }
+
+ private:
+  const storage::MemoryEngine& engine_;
+};
+
+}  // namespace
+
 storage::ReplicaState ClusterInspector::replica(std::size_t node, Partition partition) const {
-  storage::ReplicaState found;
-  const std::string key = storage::replica_key(partition);
-  disks_.engine(node).inspect(storage::Family::kMeta, key, storage::next_key(key),
-                              [&](std::string_view, std::string_view bytes) {
-                                auto state = storage::decode_replica(bytes);
-                                KV_CHECK(state.ok(), "what a core writes can be read");
-                                found = *std::move(state);
-                                return true;
-                              });
-  return found;
+  auto state = storage::read_replica_state(Faultless(disks_.engine(node)), partition);
+  KV_CHECK(state.ok(), "what a core writes can be read");
+  return *std::move(state);
 }
 
 std::map<std::string, Object> ClusterInspector::whole_objects(std::size_t node,

@@ -43,7 +43,9 @@ bool EffectRunner::commit_halves(std::size_t node, const storage::WriteBatch& ba
         .erase_range(range.family, range.from, range.to);
   for (const auto& [key, change] : batch.changes()) {
     const auto& value = change.value;
-    storage::WriteBatch& half = key.first == storage::Family::kMeta ? clocks : objects;
+    const bool is_clock =
+        key.first == storage::Family::kMeta || storage::is_journal_key(key.first, key.second);
+    storage::WriteBatch& half = is_clock ? clocks : objects;
     value.has_value() ? half.put(key.first, key.second, *value) : half.erase(key.first, key.second);
   }
   return disks_.commit(node, clocks) && disks_.commit(node, objects);

@@ -64,11 +64,11 @@ bool Nodes::start_cores(std::size_t node, storage::MemoryEngine& engine, std::ui
   if (!stored.ok()) return false;
   const Ring ring = stored->has_value() ? Ring(**stored, ids_of(ring_)) : configured_ring_;
   if (ring.version() > ring_.version()) ring_.take(ring.topology());
-  for (std::uint32_t shard = 0; shard < options_.shards[node]; ++shard) {
+  for (std::uint32_t shard = 0; shard < shards_[node]; ++shard) {
     CoreOptions options = options_.core;
     options.format = format;
     options.shard = shard;
-    options.shards = options_.shards[node];
+    options.shards = shards_[node];
     Shard& made = body.shards.emplace_back();
     made.core = std::make_unique<Core>(options, ring, index_of(node), engine, Rng(body.rng.next()));
     if (!made.core->recover(keep_actors, is_same_disk).ok()) return false;

@@ -33,7 +33,9 @@ class Nodes {
   bool is_up(std::size_t node) const { return nodes_[node].up; }
   // Grows with each crash or stop of the node.
   std::uint64_t incarnation(std::size_t node) const { return nodes_[node].incarnation; }
-  std::size_t shards(std::size_t node) const { return options_.shards[node]; }
+  std::size_t shards(std::size_t node) const { return shards_[node]; }
+  // Precondition: the node is down.
+  void set_shards(std::size_t node, std::uint32_t count) { shards_[node] = count; }
   // Returns the number of cores that run: one for each shard, or none if the node is down.
   std::size_t cores(std::size_t node) const { return nodes_[node].shards.size(); }
   const Core& core(std::size_t node, std::size_t shard = 0) const {
@@ -129,6 +131,7 @@ class Nodes {
   std::shared_ptr<const Ring> shown_;  // by the last node that got a later version
   std::string shown_document_;
   std::vector<Node> nodes_;
+  std::vector<std::uint32_t> shards_ = options_.shards;  // By node.
   redis::SizeLimits size_limits_;
 };
 

@@ -10,6 +10,8 @@
 #include <variant>
 
 #include "node/core/testing/cluster.h"
+#include "node/core/testing/journal_sections.h"
+#include "node/storage/journal.h"
 #include "node/storage/keys.h"
 #include "node/storage/log_codec.h"
 
@@ -39,14 +41,19 @@ class WorkMeter : public Observer {
     Work& work = work_[node];
     std::uint64_t bytes = 0;
     std::uint64_t erased = 0;
+    for_each_journal_section(batch, [&](const storage::JournalSection& section) {
+      section.for_each_run([&](const storage::LogRun& run) {
+        journaled_[node].add_run(run.dots);
+        work.log_entries += run.dots.last - run.dots.first + 1;
+      });
+    });
     for (const auto& [key, change] : batch.changes()) {
       bytes += key.second.size() + change.value.value_or("").size();
       if (key.first == storage::Family::kObjects)
         ++(change.value.has_value() ? work.objects_stored : erased);
-      if (key.first != storage::Family::kLog || !change.value.has_value()) continue;
-      const Clock::Run dots =
-          storage::dots_in_log_value(storage::dot_of_log_key(key.second), *change.value);
-      work.log_entries += dots.last - dots.first + 1;
+      if (key.first == storage::Family::kLog && change.value.has_value() &&
+          !storage::is_journal_key(key.first, key.second))
+        work.log_entries += count_unjournaled(node, key.second, *change.value);
     }
     work.bytes_written += bytes;
     work.largest_commit_bytes = std::max(work.largest_commit_bytes, bytes);
@@ -54,6 +61,16 @@ class WorkMeter : public Observer {
   }
 
  private:
+  // An entry that moves from the journal into the log counts once.
+  std::uint64_t count_unjournaled(std::size_t node, std::string_view key, std::string_view value) {
+    Clock dots;
+    dots.add_run(storage::dots_in_log_value(storage::dot_of_log_key(key), value));
+    const std::uint64_t count = dots.minus(journaled_[node]).count();
+    journaled_[node] = journaled_[node].minus(dots);
+    return count;
+  }
+
+  std::map<std::size_t, Clock> journaled_;
   std::map<std::size_t, Work> work_;
 };
 

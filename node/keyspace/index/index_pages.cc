@@ -68,12 +68,12 @@ absl::StatusOr<PageEditor> IndexPages::edit(const storage::View& view, PageId id
   const auto page = make_dirty(view, id);
   if (!page.ok()) return page.status();
   if ((*page)->empty()) return broken_index_error();
-  replica_.mark_dirty();
+  replica_.request_flush();
   return PageEditor(id, **page, edits_);
 }
 
 void IndexPages::add(PageId id, std::string_view contents) {
-  replica_.mark_dirty();
+  replica_.request_flush();
   PageEditor(id, add_dirty(id, ""), edits_).replace(0, 0, contents);
 }
 
@@ -162,7 +162,7 @@ void IndexPages::checkpoint_if_old(WallMs now) {
 
 void IndexPages::request_checkpoint() {
   is_checkpoint_requested_ = true;
-  replica_.mark_dirty();
+  replica_.request_flush();
 }
 
 bool IndexPages::needs_checkpoint() const {

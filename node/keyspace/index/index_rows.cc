@@ -40,7 +40,7 @@ absl::StatusOr<std::string> IndexRows::get_uncached(const storage::View& view,
 }
 
 void IndexRows::put(std::string_view key, std::string row) {
-  replica_.mark_dirty();
+  replica_.request_flush();
   if (const auto at = changed_.lower_bound(key); at != changed_.end() && at->first == key)
     at->second = std::move(row);
   else
@@ -48,7 +48,7 @@ void IndexRows::put(std::string_view key, std::string row) {
 }
 
 void IndexRows::erase_range(std::string from, std::string end) {
-  replica_.mark_dirty();
+  replica_.request_flush();
   erased_.push_back({std::move(from), std::move(end)});
 }
 

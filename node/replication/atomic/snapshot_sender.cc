@@ -64,9 +64,8 @@ absl::StatusOr<SyncPage> SnapshotSender::answer(Step& step, NodeIndex from, Repl
   return page;
 }
 
-SnapshotSender::Snapshot SnapshotSender::open(Step& step, Replica& replica,
+SnapshotSender::Snapshot SnapshotSender::open(Step& step, const Replica& replica,
                                               const SyncRequest& request) {
-  replica.log().flush(step.tx.batch);
   Snapshot snapshot{.request = request.request,
                     .id = rng_.next() | 1,
                     .frozen = FrozenReplica(replica, engine_, step.tx.batch),

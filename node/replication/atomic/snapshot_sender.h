@@ -79,7 +79,7 @@ class SnapshotSender {
     Sizes sizes{};
   };
 
-  Snapshot open(Step& step, Replica& replica, const SyncRequest& request);
+  Snapshot open(Step& step, const Replica& replica, const SyncRequest& request);
   absl::StatusOr<SyncPage> read_page(Snapshot& snapshot, std::uint64_t number) const;
   // Builds a page whose cursor is known, and records the cursor of the next one.
   absl::StatusOr<SyncPage> build_page(Snapshot& snapshot, std::uint64_t number) const;

@@ -8,25 +8,24 @@
 #include <climits>
 #include <condition_variable>
 #include <deque>
-#include <map>
 #include <optional>
+#include <span>
 #include <thread>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/mutex.h"
-#include "node/messages/frames.h"
-#include "node/messages/message_codec.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
-#include "node/redis/executor/traits.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/cache_shares.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/open_requests.h"
+#include "node/runtime/shard/outgoing_frames.h"
 #include "node/runtime/shard/thread_cpu.h"
 #include "node/runtime/shard/thread_name.h"
 #include "node/storage/keys.h"
@@ -59,11 +58,16 @@ constexpr std::int64_t kScriptWaitsMs = 120'000;
 // clients of other shards are still answered.
 constexpr std::int64_t kSlowCommitUs = 100'000;
 
-// Messages that nobody waits for leave at once when the last of their kind is this old; else they gather until then, or until
-// there are so many. One alone waits less: its client may be about to ask for it, as WAIT does.
-constexpr std::int64_t kGatherUs = 5000;
-constexpr std::int64_t kGatherOneUs = 2000;
-constexpr std::size_t kGatherBytes = 64 * 1024;
+// While groups follow each other this closely, the next one will probably handle the core's timers, and
+// most timers, such as those of hedged reads, are cancelled first. Timers that are not due at once are
+// then rounded up, so that the shard's thread wakes less often in vain.
+constexpr std::int64_t kActiveGapUs = 1000;
+constexpr std::int64_t kDueAtOnceUs = 100;
+constexpr std::int64_t kActiveTimerStepUs = 4000;
+
+// One thread executes several shards together while they have at most this many events in all. More
+// work than that pays for waking their own threads.
+constexpr std::size_t kMaxSharedEvents = 64;
 
 thread_local Shard::Turn* current_turn = nullptr;
 thread_local bool submits_bulk = false;
@@ -80,32 +84,6 @@ struct Look {
 struct Received {
   FromPeer message;
   std::size_t bytes = 0;  // as it came
-};
-using OnAnswer = std::variant<Shard::OnWrite, Shard::OnRead, Shard::OnCommand, Shard::OnChange>;
-struct Asked {
-  std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientControl, ClientChange>
-      request;
-  OnAnswer answer;
-  std::size_t bytes = 0;
-  int restarts = 0;
-  Shard::OnTime took{};
-};
-struct UnderWay {
-  explicit UnderWay(Asked& asked)
-      : answer(std::move(asked.answer)), bytes(asked.bytes), restarts(asked.restarts) {}
-
-  OnAnswer answer;
-  std::size_t bytes = 0;                                                    // of the request
-  std::variant<std::monostate, ClientGet, ClientScan, ClientCommand> read;  // to begin it again
-  int restarts = 0;
-  std::uint64_t connection = 0;  // As in ClientCommand.
-};
-// The Redis reads that one connection has under way.
-struct ConnectionReads {
-  std::size_t count = 0;
-  // The id of its latest command that has been answered or may have taken effect. An earlier read
-  // cannot begin again, because it would then run after that command.
-  std::uint64_t overtaken_by = 0;
 };
 struct SyncEnded {
   std::uint64_t core = 0;  // the one that asked for it
@@ -179,15 +157,6 @@ bool is_script(const Queued& item) {
   return command != nullptr && (is_script(command->args) || command->piece.has_value());
 }
 
-// Returns true if the command certainly writes nothing. Transactions are costly to decode, so they
-// are only examined while the disk is low.
-bool only_reads(const std::vector<std::string>& args, bool is_disk_low) {
-  if (args.empty()) return false;
-  if (args.front() != redis::kExec || !is_disk_low) return !is_write(args);
-  const auto exec = redis::decode(args);
-  return exec.has_value() && std::ranges::none_of(exec->commands, is_write);
-}
-
 [[noreturn]] void die(const absl::Status& status) {
   log::error(absl::StrCat("cannot continue: ", status.ToString()));
   std::abort();
@@ -195,32 +164,13 @@ bool only_reads(const std::vector<std::string>& args, bool is_disk_low) {
 
 // A commit that fails costs all requests under way. So for so long after one, peers are not heard if that would take another.
 constexpr std::int64_t kFullMs = 5'000;
-// Of a read, after commits that have failed: it may be what makes them fail.
-constexpr int kMostRestarts = 3;
 constexpr std::int64_t kLogFailedCommitsEveryMs = 60'000;
-
-WriteResult write_without_space(const std::string& why) {
-  return {
-      Outcome::kNotApplied, absl::StatusCode::kResourceExhausted, why + "; not applied", {}, {}, 0};
-}
-
-RedisReply command_without_space(const std::string& why) {
-  return failed(RedisFailure::kNoSpace, absl::StrCat("MISCONF ", why, "; nothing was changed"));
-}
-
-ClientReadReply unreadable(std::uint64_t id, const std::string& why) {
-  ClientReadReply reply;
-  reply.id = id;
-  reply.code = absl::StatusCode::kUnavailable;
-  reply.message = why + "; ask another node";
-  return reply;
-}
 
 }  // namespace
 
 struct Shard::Impl {
-  Impl(const Options& o, const Ring& r, NodeIndex s, storage::Engine& e, Send send_message)
-      : options(o), ring(r), self(s), engine(e), send(std::move(send_message)), rng(o.seed) {
+  Impl(const Options& o, const Ring& r, NodeIndex s, storage::Engine& e, OutgoingFrames& out)
+      : options(o), ring(r), self(s), engine(e), outgoing(out), rng(o.seed) {
     make_core();
   }
 
@@ -244,30 +194,45 @@ struct Shard::Impl {
   void wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   bool may_execute(Turn::Length length) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void help(Turn::Length length);
+  void wake_own_thread();
   void run();
   void execute_queue(int rounds, Turn::Length length) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
-  void execute_groups();
+  // Makes this thread the one that executes the shard, and takes what is queued.
+  void take_queue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  // Ends that, and wakes the shard's own thread if there is more to do.
+  void release() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  // Takes the queue if it is short and quick enough to be executed together with those of other shards,
+  // which have `events` so far. Adds its own to them.
+  bool take_to_share(std::size_t& events) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+
+  // The shards that one thread executes together. Each has taken its queue.
+  using Team = absl::InlinedVector<Impl*, 8>;
+  static void share_turn(Team team);
+  static void execute_groups(Team team);
+  static void commit(const Team& team);
+  static void deliver(const Team& team);
+
+  // Steps the core with the next group of the taken events, which leaves `effects`.
+  void step_group();
   void handle_backlog(Now at);
   void check_free_space(Now at);
   void resize_key_cache(Instant at);
 
   void handle(Queued& item, Now at);
   void handle_request(Asked& asked, Now at);
-  void execute(Effects& effects);
+  absl::Status commit(const storage::WriteBatch& batch, const Team& team);
+  void on_committed();
   bool changes_catalog(const storage::WriteBatch& batch) const;
   void start_over(const absl::Status& why);
-  std::vector<Asked> take_repeatable_reads();
-  bool reject_for_reads(Asked& asked);
-  void answer_all(std::vector<ClientReply>& replies);
-  void answer(ClientReply& reply);
+  void finish_group();
+  Instant rounded_if_active(Instant at);
   void wake_up_at(Instant at);
-  Instant send_all(const std::vector<Envelope>& messages);
 
   const Options options;
   const Ring& ring;
   const NodeIndex self;
   storage::Engine& engine;
-  const Send send;
+  OutgoingFrames& outgoing;
   Rng rng;
 
   boost::asio::thread_pool sync_pool{1};
@@ -302,28 +267,24 @@ struct Shard::Impl {
 
   // Of the thread that executes the queue.
   std::vector<Queued> taken;
+  std::size_t next_taken = 0;  // The first one that the core has not had.
+  Effects* effects = nullptr;  // Of the current group. Null if its commit has failed.
   std::deque<Queued> backlog;  // taken from bulk_queue
   bool is_disk_low = false;    // as the core was told
   NewSizeLimits size_limits;   // likewise
   Instant log_failed_commit_from{};
   Instant resize_cache_from{};
+  Instant last_group_at{};
   std::optional<Core> core;
   std::uint64_t core_number = 0;  // of the current one
   std::uint64_t shown = 0;        // version of the topology
   std::vector<bool> up;           // peers, to tell a new core
-  std::uint64_t next_id = 1;
-  std::uint64_t group_first_id = 1;  // requests from here on are of the group being executed
-  std::map<std::uint64_t, UnderWay> under_way;
-  absl::flat_hash_map<std::uint64_t, ConnectionReads> connection_reads;  // By connection.
+  OpenRequests requests{self, held_bytes};
   std::uint64_t anti_entropy_bytes_sent = 0;
   std::uint64_t anti_entropy_bytes_received = 0;
-  struct Outgoing {
-    std::string frames;
-    std::size_t messages = 0;
-    bool is_urgent = false;
-    Instant gathered_at{};  // when the last that could wait were sent
-  };
-  std::vector<Outgoing> outgoing;  // by receiver
+  // Of a team that this shard leads. They keep their memory from one commit to the next.
+  storage::WriteBatch shared_batch;
+  CommitFrames frames;
 };
 
 CoreOptions Shard::Impl::core_options() {
@@ -388,7 +349,7 @@ void Shard::Impl::wake() {
 }
 
 bool Shard::Impl::may_execute(Turn::Length length) {
-  if (length != Turn::Length::kBrief) return length == Turn::Length::kAny;
+  if (length == Turn::Length::kAny) return true;
   if (slow_until.has_value() && *slow_until <= monotonic_now()) slow_until.reset();
   return !slow_until.has_value();
 }
@@ -397,6 +358,13 @@ void Shard::Impl::help(Turn::Length length) {
   const MutexLock lock(mutex);
   if (is_busy || is_stopping || !has_queued()) return;
   if (!is_much() && may_execute(length)) return execute_queue(kRoundsForOthers, length);
+  is_woken = true;
+  changed.notify_one();
+}
+
+void Shard::Impl::wake_own_thread() {
+  const MutexLock lock(mutex);
+  if (is_busy || !has_queued()) return;
   is_woken = true;
   changed.notify_one();
 }
@@ -426,52 +394,92 @@ void Shard::Impl::run() {
 
 // ---- Executing, on one thread at a time ---------------------------------------------------------
 
-// Runs until nothing is queued; after `rounds` the shard's own thread continues.
-// Precondition: no thread is busy.
-void Shard::Impl::execute_queue(int rounds, Turn::Length length) {
+void Shard::Impl::take_queue() {
   is_busy = true;
   is_woken = false;
-  do {
-    taken.swap(queue);
-    queue_load = {};
-    if (backlog.empty()) {
-      backlog.swap(bulk_queue);
-      bulk_load = {};
-    }
-    mutex.unlock();
-    execute_groups();
-    mutex.lock();
-  } while (has_queued() && --rounds > 0 && (rounds > kRoundsForOthers || !is_much()) &&
-           may_execute(length));
+  taken.swap(queue);
+  queue_load = {};
+  if (!backlog.empty()) return;
+  backlog.swap(bulk_queue);
+  bulk_load = {};
+}
+
+void Shard::Impl::release() {
   busy_since.store(kNever, std::memory_order_relaxed);
   is_busy = false;
   is_woken = has_queued();
   if (is_woken || is_stopping || wake_at < sleeping_until) changed.notify_one();
 }
 
-void Shard::Impl::execute_groups() {
-  std::size_t last = 0;
+// Runs until nothing is queued; after `rounds` the shard's own thread continues.
+// Precondition: no thread is busy.
+void Shard::Impl::execute_queue(int rounds, Turn::Length length) {
   do {
-    const std::size_t first = last;
-    const Now at = machine_now();
-    busy_since.store(at.mono, std::memory_order_relaxed);
-    group_first_id = next_id;
-    for (std::size_t bytes = 0;
-         last < taken.size() && last < first + kMaxGroup && bytes < kMaxGroupBytes; ++last)
-      bytes += bytes_of(taken[last]);
-    // Before the first step of the group: what the core says now has been committed.
-    for (std::size_t i = first; i < last; ++i)
-      if (const auto* look = std::get_if<Look>(&taken[i])) look->callback(*core);
-    resize_key_cache(at.mono);
-    check_free_space(at);
-    for (std::size_t i = first; i < last; ++i) handle(taken[i], at);
-    handle_backlog(at);
-    execute(core->flush(machine_now()));
-    large_read_bytes.store(core->large_read_bytes(), std::memory_order_relaxed);
-    if (core->clock_verdict() != told_verdict)
-      options.on_clock_verdict(told_verdict.emplace(core->clock_verdict()));
-  } while (last < taken.size());
-  taken.clear();
+    take_queue();
+    mutex.unlock();
+    execute_groups({this});
+    mutex.lock();
+  } while (has_queued() && --rounds > 0 && (rounds > kRoundsForOthers || !is_much()) &&
+           may_execute(length));
+  release();
+}
+
+bool Shard::Impl::take_to_share(std::size_t& events) {
+  const std::size_t mine = queue.size() + bulk_queue.size() + backlog.size();
+  if (mine == 0 || events + mine > kMaxSharedEvents || bulk_load.requests > 0 || is_much() ||
+      is_stopping || !may_execute(Turn::Length::kBrief))
+    return false;
+  events += mine;
+  take_queue();
+  return true;
+}
+
+void Shard::Impl::share_turn(Team team) {
+  for (int rounds = kRoundsForOthers - 1; !team.empty(); --rounds) {
+    execute_groups(team);
+    std::size_t events = 0;
+    const Team done = team;
+    team.clear();
+    for (Impl* const shard : done) {
+      const MutexLock lock(shard->mutex);
+      if (rounds > 0 && shard->take_to_share(events))
+        team.push_back(shard);
+      else
+        shard->release();
+    }
+  }
+}
+
+void Shard::Impl::execute_groups(Team team) {
+  while (!team.empty()) {
+    for (Impl* const shard : team) shard->step_group();
+    commit(team);
+    deliver(team);
+    for (Impl* const shard : team) shard->finish_group();
+    const auto is_done = [](const Impl* shard) { return shard->taken.empty(); };
+    team.erase(std::remove_if(team.begin(), team.end(), is_done), team.end());
+  }
+}
+
+void Shard::Impl::step_group() {
+  const Now at = machine_now();
+  busy_since.store(at.mono, std::memory_order_relaxed);
+  requests.begin_group();
+  const std::size_t first = next_taken;
+  for (std::size_t bytes = 0;
+       next_taken < taken.size() && next_taken < first + kMaxGroup && bytes < kMaxGroupBytes;
+       ++next_taken)
+    bytes += bytes_of(taken[next_taken]);
+  const std::span<Queued> group = std::span(taken).subspan(first, next_taken - first);
+  // Before the first step of the group: what the core says now has been committed.
+  for (const Queued& item : group)
+    if (const auto* look = std::get_if<Look>(&item)) look->callback(*core);
+  resize_key_cache(at.mono);
+  check_free_space(at);
+  for (Queued& item : group) handle(item, at);
+  handle_backlog(at);
+  effects = &core->flush(machine_now());
+  follow_ring();
 }
 
 void Shard::Impl::handle_backlog(Now at) {
@@ -503,6 +511,7 @@ void Shard::Impl::check_free_space(Now at) {
   const absl::Status space = engine.room();
   if (is_disk_low != space.ok()) return;
   is_disk_low = !space.ok();
+  requests.set_low_disk(is_disk_low);
   if (space.ok())
     log::info("there is room on the disk again");
   else
@@ -512,7 +521,7 @@ void Shard::Impl::check_free_space(Now at) {
 
 void Shard::Impl::handle(Queued& item, Now at) {
   if (auto* asked = std::get_if<Asked>(&item)) {
-    if (!reject_for_reads(*asked)) handle_request(*asked, at);
+    if (!requests.reject_for_reads(*asked)) handle_request(*asked, at);
   } else if (auto* received = std::get_if<Received>(&item)) {
     if (is_anti_entropy(received->message.message)) anti_entropy_bytes_received += received->bytes;
     core->step(std::move(received->message), at);
@@ -521,7 +530,6 @@ void Shard::Impl::handle(Queued& item, Now at) {
     core->step(*peer_up, at);
   } else if (auto* peer_down = std::get_if<PeerDown>(&item)) {
     up[peer_down->peer.value] = false;
-    outgoing[peer_down->peer.value].frames.clear();
     core->step(*peer_down, at);
   } else if (auto* wall = std::get_if<WallHeard>(&item)) {
     core->step(*wall, at);
@@ -546,36 +554,8 @@ void Shard::Impl::handle(Queued& item, Now at) {
   }
 }
 
-// Rejects a write while a read is on its last attempts, since another failed commit would interrupt it
-// again. Returns true if it did. The oldest request has been restarted most often.
-bool Shard::Impl::reject_for_reads(Asked& asked) {
-  if (!is_disk_low || under_way.empty() || under_way.begin()->second.restarts < kMostRestarts - 1)
-    return false;
-  const auto* command = std::get_if<ClientCommand>(&asked.request);
-  if (command != nullptr ? only_reads(command->args, is_disk_low)
-                         : !std::holds_alternative<ClientWrite>(asked.request))
-    return false;
-  const std::string text = "the node could not write: disk full. Free some space there";
-  held_bytes -= asked.bytes;
-  if (command != nullptr)
-    std::get<OnCommand>(asked.answer)({next_id++, command_without_space(text)});
-  else
-    std::get<OnWrite>(asked.answer)({next_id++, self, write_without_space(text)});
-  return true;
-}
-
 void Shard::Impl::handle_request(Asked& asked, Now at) {
-  const std::uint64_t id = next_id++;
-  UnderWay& started = under_way.emplace_hint(under_way.end(), id, asked)->second;
-  if (const auto* get = std::get_if<ClientGet>(&asked.request)) started.read = *get;
-  if (const auto* scan = std::get_if<ClientScan>(&asked.request)) started.read = *scan;
-  if (const auto* command = std::get_if<ClientCommand>(&asked.request)) {
-    started.connection = command->connection;
-    if (only_reads(command->args, is_disk_low)) {
-      started.read = *command;
-      if (command->connection != 0) ++connection_reads[command->connection].count;
-    }
-  }
+  const std::uint64_t id = requests.add(asked);
   const auto cpu_us = [this] {
     return options.core.cpu_clock == nullptr ? thread_cpu_us() : options.core.cpu_clock();
   };
@@ -594,45 +574,92 @@ void Shard::Impl::follow_ring() {
   if (core->ring().version() == shown) return;
   shown = core->ring().version();
   up.resize(core->ring().nodes().size());
-  outgoing.resize(up.size());
   options.on_shown(shown);
 }
 
-void Shard::Impl::execute(Effects& effects) {
-  follow_ring();
-  if (!effects.batch.empty()) {
-    const Instant began = monotonic_now();
-    const absl::Status committed = engine.commit(effects.batch);
-    if (const Instant ended = monotonic_now(); elapsed_us(began, ended) >= kSlowCommitUs) {
-      const MutexLock lock(mutex);
-      slow_until = after_ms(ended, kScriptWaitsMs);
-    }
-    if (absl::IsResourceExhausted(committed)) {
-      if (!effects.published.empty() || !effects.missed.empty())
-        for (const auto kind : {PublicationKind::kMessage, PublicationKind::kKeyEvent})
-          options.on_missed(kind);
-      return start_over(committed);
-    }
-    if (!committed.ok()) die(committed);
-    if (changes_catalog(effects.batch)) ++catalog_changes;
-    expired_keys.store(core->expired_keys(), std::memory_order_relaxed);
-    options.on_commit();
-    options.on_stored(effects.batch);
+// Commits the batches of all shards as one. If there is no space for that, each is tried alone.
+void Shard::Impl::commit(const Team& team) {
+  Team writers;
+  for (Impl* const shard : team)
+    if (!shard->effects->batch.empty()) writers.push_back(shard);
+  bool is_committed = false;
+  if (writers.size() > 1) {
+    Impl& leader = *writers.front();
+    for (const Impl* const shard : writers) leader.shared_batch.append(shard->effects->batch);
+    is_committed = leader.commit(leader.shared_batch, team).ok();
+    leader.shared_batch.clear();
   }
-  if (effects.sync) {
-    boost::asio::post(sync_pool, [this, asked_by = core_number] {
-      const absl::Status synced = engine.sync();
-      if (!synced.ok()) die(synced);
-      post(SyncEnded{asked_by});
-    });
+  for (Impl* const shard : writers) {
+    const absl::Status status =
+        is_committed ? absl::OkStatus() : shard->commit(shard->effects->batch, team);
+    if (status.ok())
+      shard->on_committed();
+    else
+      shard->start_over(status);
   }
-  const Instant next_send = send_all(effects.messages);
-  answer_all(effects.replies);
-  for (const PublicationKind kind : effects.missed) options.on_missed(kind);
-  for (const auto& [channel, payload] : effects.published) options.on_published(channel, payload);
-  for (const std::string& warning : effects.warnings) log::warn(warning);
-  if (!effects.topology.empty()) options.on_topology(effects.topology);
-  wake_up_at(std::min(effects.wake_at, next_send));
+}
+
+// Returns only if the batch was committed, or if the disk is full and nothing has changed.
+absl::Status Shard::Impl::commit(const storage::WriteBatch& batch, const Team& team) {
+  const Instant began = monotonic_now();
+  absl::Status committed = engine.commit(batch);
+  if (const Instant ended = monotonic_now(); elapsed_us(began, ended) >= kSlowCommitUs) {
+    for (Impl* const shard : team) {
+      const MutexLock lock(shard->mutex);
+      shard->slow_until = after_ms(ended, kScriptWaitsMs);
+    }
+  }
+  if (!committed.ok() && !absl::IsResourceExhausted(committed)) die(committed);
+  return committed;
+}
+
+void Shard::Impl::on_committed() {
+  if (changes_catalog(effects->batch)) ++catalog_changes;
+  expired_keys.store(core->expired_keys(), std::memory_order_relaxed);
+  options.on_commit();
+  options.on_stored(effects->batch);
+}
+
+// Starts syncs, sends each peer the messages of all shards at once, and answers the requests.
+void Shard::Impl::deliver(const Team& team) {
+  Impl& leader = *team.front();
+  for (Impl* const shard : team) {
+    if (shard->effects == nullptr) continue;
+    if (shard->effects->sync) {
+      boost::asio::post(shard->sync_pool, [shard, asked_by = shard->core_number] {
+        const absl::Status synced = shard->engine.sync();
+        if (!synced.ok()) die(synced);
+        shard->post(SyncEnded{asked_by});
+      });
+    }
+    shard->anti_entropy_bytes_sent +=
+        leader.frames.add(shard->effects->messages, shard->core->ring().format() >= kBundlesFormat);
+  }
+  leader.outgoing.send(leader.frames);
+  std::vector<std::function<void()>> deferred;
+  auto* const outer = std::exchange(work_after_answers, &deferred);
+  for (Impl* const shard : team)
+    if (shard->effects != nullptr)
+      for (ClientReply& reply : shard->effects->replies) shard->requests.answer(reply);
+  work_after_answers = outer;
+  for (const auto& work : deferred) work();
+}
+
+void Shard::Impl::finish_group() {
+  if (effects != nullptr) {
+    for (const PublicationKind kind : effects->missed) options.on_missed(kind);
+    for (const auto& [channel, payload] : effects->published)
+      options.on_published(channel, payload);
+    for (const std::string& warning : effects->warnings) log::warn(warning);
+    if (!effects->topology.empty()) options.on_topology(effects->topology);
+    wake_up_at(rounded_if_active(effects->wake_at));
+  }
+  large_read_bytes.store(core->large_read_bytes(), std::memory_order_relaxed);
+  if (core->clock_verdict() != told_verdict)
+    options.on_clock_verdict(told_verdict.emplace(core->clock_verdict()));
+  if (next_taken < taken.size()) return;
+  taken.clear();
+  next_taken = 0;
 }
 
 bool Shard::Impl::changes_catalog(const storage::WriteBatch& batch) const {
@@ -643,129 +670,16 @@ bool Shard::Impl::changes_catalog(const storage::WriteBatch& batch) const {
          first->first.second.starts_with(prefix);
 }
 
-// Returns when to look again at what gathers.
-Instant Shard::Impl::send_all(const std::vector<Envelope>& messages) {
-  for (const Envelope& envelope : messages) {
-    const std::string bytes = encode_message(envelope.message);
-    if (is_anti_entropy(envelope.message))
-      anti_entropy_bytes_sent += bytes.size() * envelope.to.size();
-    for (const NodeIndex to : envelope.to) {
-      Outgoing& out = outgoing[to.value];
-      out.messages = out.frames.empty() ? 1 : out.messages + 1;
-      append_frame(out.frames, bytes);
-      out.is_urgent |= !envelope.can_wait;
-    }
-  }
-  Instant next = kNever;
-  for (std::size_t i = 0; i < outgoing.size(); ++i) {
-    Outgoing& out = outgoing[i];
-    if (out.frames.empty()) continue;
-    const Instant at = monotonic_now();
-    const Instant due = after_us(out.gathered_at, out.messages > 1 ? kGatherUs : kGatherOneUs);
-    if (!out.is_urgent && out.frames.size() < kGatherBytes && due > at) {
-      next = std::min(next, due);
-      continue;
-    }
-    if (!out.is_urgent) out.gathered_at = at;
-    send(NodeIndex{static_cast<std::uint16_t>(i)}, out.frames);
-    out.frames.clear();
-    out.is_urgent = false;
-  }
-  return next;
-}
-
-void Shard::Impl::answer_all(std::vector<ClientReply>& replies) {
-  std::vector<std::function<void()>> deferred;
-  auto* const outer = std::exchange(work_after_answers, &deferred);
-  for (ClientReply& reply : replies) answer(reply);
-  work_after_answers = outer;
-  for (const auto& work : deferred) work();
-}
-
-void Shard::Impl::answer(ClientReply& reply) {
-  const std::uint64_t id = std::visit([](const auto& r) { return r.id; }, reply);
-  auto it = under_way.begin();  // Most requests are answered in order.
-  if (it == under_way.end() || it->first != id) it = under_way.find(id);
-  KV_CHECK(it != under_way.end(), "every request is answered once");
-  held_bytes -= it->second.bytes;  // first: who is answered may ask again
-  if (const auto reads = connection_reads.find(it->second.connection);
-      reads != connection_reads.end()) {
-    reads->second.overtaken_by = std::max(reads->second.overtaken_by, id);
-    if (std::holds_alternative<ClientCommand>(it->second.read) && --reads->second.count == 0)
-      connection_reads.erase(reads);
-  }
-  if (auto* written = std::get_if<ClientWriteReply>(&reply))
-    std::get<OnWrite>(it->second.answer)(*written);
-  else if (auto* command = std::get_if<ClientCommandReply>(&reply))
-    std::get<OnCommand>(it->second.answer)(std::move(*command));
-  else if (auto* change = std::get_if<ClientChangeReply>(&reply))
-    std::get<OnChange>(it->second.answer)(*change);
-  else
-    std::get<OnRead>(it->second.answer)(std::move(std::get<ClientReadReply>(reply)));
-  under_way.erase(it);
-}
-
-// Removes the reads that can begin again after a failed commit from `under_way`, and returns them in order.
-std::vector<Asked> Shard::Impl::take_repeatable_reads() {
-  auto connections = std::exchange(connection_reads, {});
-  for (const auto& [id, started] : under_way) {
-    if (id >= group_first_id) break;  // The failed group has had no effect.
-    if (started.connection == 0 || std::holds_alternative<ClientCommand>(started.read)) continue;
-    std::uint64_t& overtaken_by = connections[started.connection].overtaken_by;
-    overtaken_by = std::max(overtaken_by, id);
-  }
-  std::vector<Asked> reads;
-  for (auto next = under_way.begin(); next != under_way.end();) {
-    const auto it = next++;
-    UnderWay& started = it->second;
-    if (std::holds_alternative<std::monostate>(started.read) || started.restarts == kMostRestarts ||
-        it->first < connections[started.connection].overtaken_by)
-      continue;
-    const auto repeat = [&](auto& read) {
-      reads.push_back(
-          {std::move(read), std::move(started.answer), started.bytes, started.restarts + 1});
-    };
-    if (auto* get = std::get_if<ClientGet>(&started.read))
-      repeat(*get);
-    else if (auto* scan = std::get_if<ClientScan>(&started.read))
-      repeat(*scan);
-    else
-      repeat(std::get<ClientCommand>(started.read));
-    under_way.erase(it);
-  }
-  return reads;
-}
-
 void Shard::Impl::start_over(const absl::Status& why) {
+  if (!effects->published.empty() || !effects->missed.empty())
+    for (const auto kind : {PublicationKind::kMessage, PublicationKind::kKeyEvent})
+      options.on_missed(kind);
+  effects = nullptr;
   if (const Instant at = monotonic_now(); at >= log_failed_commit_from) {
     log_failed_commit_from = after_ms(at, kLogFailedCommitsEveryMs);
     log::error(absl::StrCat("nothing of the last group was written: ", std::string(why.message())));
   }
-  const std::string text = absl::StrCat("the node could not write: ", std::string(why.message()));
-  const WriteResult refused = write_without_space(text);
-  WriteResult unknown{Outcome::kUnknown,
-                      absl::StatusCode::kDeadlineExceeded,
-                      text + "; it may have been stored",
-                      {},
-                      {},
-                      0};
-  std::vector<Asked> reads = take_repeatable_reads();
-  for (auto& [id, started] : std::exchange(under_way, {})) {
-    held_bytes -= started.bytes;
-    if (auto* on_write = std::get_if<OnWrite>(&started.answer))
-      (*on_write)({id, self, id >= group_first_id ? refused : unknown});
-    else if (auto* on_command = std::get_if<OnCommand>(&started.answer))
-      (*on_command)(
-          {id, id >= group_first_id
-                   ? command_without_space(text)
-                   : failed(RedisFailure::kUnknown,
-                            absl::StrCat("MISCONF ", text, "; it may have been executed"))});
-    else if (auto* on_change = std::get_if<OnChange>(&started.answer))
-      (*on_change)({id, absl::StatusCode::kDeadlineExceeded,
-                    text + "; the cluster may have changed all the same: `kv cluster status`"});
-    else
-      std::get<OnRead>(started.answer)(unreadable(id, text));
-  }
+  std::vector<Asked> reads = requests.fail_group(std::string(why.message()));
   LastPublished published = std::move(core->last_published());
   SkewGuard clocks = std::move(core->clocks());
   make_core();
@@ -778,11 +692,20 @@ void Shard::Impl::start_over(const absl::Status& why) {
   core->step(NewSizeLimits{size_limits}, machine_now());
   const absl::Status space = engine.room();
   is_disk_low = !space.ok();
+  requests.set_low_disk(is_disk_low);
   if (is_disk_low)
     core->step(DiskSpaceChanged{std::string(space.message()), after_ms(monotonic_now(), kFullMs)},
                machine_now());
   for (Asked& read : reads) handle_request(read, machine_now());
   wake_up_at(monotonic_now());
+}
+
+Instant Shard::Impl::rounded_if_active(Instant at) {
+  const Instant now = monotonic_now();
+  const bool is_active = elapsed_us(std::exchange(last_group_at, now), now) < kActiveGapUs;
+  if (!is_active || at == kNever || elapsed_us(now, at) < kDueAtOnceUs) return at;
+  return after_us(at,
+                  kActiveTimerStepUs - 1 - (at.us + kActiveTimerStepUs - 1) % kActiveTimerStepUs);
 }
 
 void Shard::Impl::wake_up_at(Instant at) {
@@ -793,8 +716,8 @@ void Shard::Impl::wake_up_at(Instant at) {
 // ---- The public face --------------------------------------------------------------------------------------------------
 
 Shard::Shard(const Options& options, const Ring& ring, NodeIndex self, storage::Engine& engine,
-             Send send)
-    : impl_(std::make_unique<Impl>(options, ring, self, engine, std::move(send))) {}
+             OutgoingFrames& outgoing)
+    : impl_(std::make_unique<Impl>(options, ring, self, engine, outgoing)) {}
 
 Shard::~Shard() { stop(); }
 
@@ -840,7 +763,24 @@ Shard::Turn::Turn(Length length) : length_(length) {
 Shard::Turn::~Turn() {
   if (current_turn != this) return;
   current_turn = nullptr;
-  for (Impl* shard : shards_) shard->help(shard == shards_.back() ? length_ : Length::kNone);
+  if (shards_.size() == 1) {
+    shards_.front()->help(length_);
+    return;
+  }
+  Impl::Team team;
+  Impl::Team others;
+  std::size_t events = 0;
+  for (Impl* const shard : shards_) {
+    const MutexLock lock(shard->mutex);
+    (!shard->is_busy && shard->take_to_share(events) ? team : others).push_back(shard);
+  }
+  for (Impl* const shard : others) {
+    if (team.empty() && shard == others.back())
+      shard->help(length_);
+    else
+      shard->wake_own_thread();
+  }
+  Impl::share_turn(std::move(team));
 }
 
 void Shard::Turn::add(Impl& shard) {
@@ -890,7 +830,10 @@ void Shard::post(FromPeer message, std::size_t encoded_bytes) {
   impl_->post(Received{std::move(message), encoded_bytes}, bulk);
 }
 void Shard::post(PeerUp event) { impl_->post(event); }
-void Shard::post(PeerDown event) { impl_->post(event); }
+void Shard::post(PeerDown event) {
+  impl_->outgoing.drop(event.peer);
+  impl_->post(event);
+}
 void Shard::post(WallHeard event) { impl_->post(event); }
 void Shard::post(NewTopology event) { impl_->post(std::move(event)); }
 void Shard::post(NewSizeLimits event) { impl_->post(std::move(event)); }

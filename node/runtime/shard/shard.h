@@ -32,6 +32,7 @@
 namespace kv {
 
 class CacheShares;
+class OutgoingFrames;
 
 class Shard {
   struct Impl;
@@ -64,20 +65,22 @@ class Shard {
   using OnCommand = std::function<void(ClientCommandReply)>;
   using OnChange = std::function<void(const ClientChangeReply&)>;
   using OnTime = std::function<void(std::int64_t cpu_us)>;
-  using Send = std::function<void(NodeIndex to, const std::string& frames)>;
 
   // While a Turn lives on a thread, what this thread queues waits for its end. Then this thread
-  // executes it, unless another is at it. If it has queued work at several shards, it executes one
-  // of them, and the others use their own threads. A Turn inside another one joins the outer one.
+  // executes it, unless another is at it. If it has queued a little work at each of several shards, it
+  // executes them together, with one commit and one send to each peer. Shards with much work use their
+  // own threads. A Turn inside another one joins the outer one.
   class Turn {
    public:
     // kBrief: others depend on this thread, so a shard with scripts or slow commits uses its own.
-    // kNone: the thread only queues, and every shard uses its own.
-    enum class Length : std::uint8_t { kAny, kBrief, kNone };
+    enum class Length : std::uint8_t { kAny, kBrief };
     explicit Turn(Length length = Length::kAny);
     ~Turn();
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
+
+    // True if this thread has queued something that waits for the end of the turn.
+    bool has_work() const { return !shards_.empty(); }
 
    private:
     friend class Shard;
@@ -103,10 +106,10 @@ class Shard {
   // that a transport can send those answers together. Anywhere else it runs `work` at once.
   static void after_answers(std::function<void()> work);
 
-  // `ring` and `engine` outlive the shard. `send` gets what a group has for a peer, or for this node itself
-  // (node/messages/frames.h), and does not block. It and all callbacks come from one thread at a time.
+  // `ring`, `engine` and `outgoing` outlive the shard. All shards of a node share the last two.
+  // The callbacks of one shard come from one thread at a time.
   Shard(const Options& options, const Ring& ring, NodeIndex self, storage::Engine& engine,
-        Send send);
+        OutgoingFrames& outgoing);
   ~Shard();
 
   absl::Status recover(bool keep_actors, bool is_same_disk = true);  // before start(); see Core

@@ -18,6 +18,7 @@
 #include "node/redis/exec.h"
 #include "node/runtime/shard/cache_shares.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/outgoing_frames.h"
 #include "node/runtime/shard/testing/gated_engine.h"
 #include "node/storage/keys.h"
 
@@ -60,13 +61,7 @@ class ShardTest : public testing::Test {
     std::vector<RingNode> named;
     for (std::size_t i = 1; i <= nodes; ++i) named.push_back({"n" + std::to_string(i), ""});
     ring_.emplace(Ring::make(std::move(named), 1, 3).value());
-    shard_ = std::make_unique<Shard>(
-        options, *ring_, kSelf, engine_, [this](NodeIndex to, const std::string& frames) {
-          const std::lock_guard lock(mutex_);
-          std::string_view left(frames);
-          while (const auto frame = take_frame(left))
-            sent_.push_back({to, decode_message(frame->bytes).value()});
-        });
+    shard_ = std::make_unique<Shard>(options, *ring_, kSelf, engine_, outgoing_);
     ASSERT_TRUE(shard_->recover(true).ok());
     shard_->start();
     for (std::size_t i = 1; i < nodes; ++i) {
@@ -198,6 +193,14 @@ class ShardTest : public testing::Test {
   std::vector<std::pair<NodeIndex, Message>> sent_;  // under mutex_
   std::uint64_t asked_while_stopping_ = 0;
   std::atomic<std::uint64_t> answered_while_stopping_ = 0;
+  OutgoingFrames outgoing_{[this](NodeIndex to, const std::string& frames) {
+    const std::lock_guard lock(mutex_);
+    const auto add = [&](Message&& message, std::size_t) {
+      sent_.push_back({to, std::move(message)});
+    };
+    std::string_view left(frames);
+    while (const auto frame = take_frame(left)) EXPECT_TRUE(decode_frame(frame->bytes, add).ok());
+  }};
   std::unique_ptr<Shard> shard_;
 };
 
@@ -287,20 +290,6 @@ TEST_F(ShardTest, ATurnLeavesItsWorkToTheThreadThatIsBusy) {
   engine_.commits().open();
   EXPECT_NE(await(answered_by.get_future()), std::this_thread::get_id());
   await(std::move(first));
-}
-
-TEST_F(ShardTest, ATurnThatOnlyQueuesExecutesNothing) {
-  start(1);
-  for (int i = 0; i < 100; ++i) {
-    const auto answered_by = std::make_shared<std::promise<std::thread::id>>();
-    {
-      const Shard::Turn turn(Shard::Turn::Length::kNone);
-      ASSERT_TRUE(shard_->submit(write_of("k"), [answered_by](const ClientWriteReply&) {
-        answered_by->set_value(std::this_thread::get_id());
-      }));
-    }
-    ASSERT_NE(await(answered_by->get_future()), std::this_thread::get_id());
-  }
 }
 
 TEST_F(ShardTest, ItsKeyCacheBorrowsFromAnotherShardAndGivesBack) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/runtime/shard/foreground_load.h"
+
 namespace kv {
 namespace {
 
@@ -36,6 +38,8 @@ void RequestMeter::count(RequestKind kind, Level level, std::int32_t code, std::
   add_to(times.requests[class_of(took_us)], 1);
   add_to(times.sum_us, static_cast<std::uint64_t>(took_us));
   add_to(stripe.ended[place(kind)][place(code)], 1);
+  if (kind != RequestKind::kBatch && kind != RequestKind::kScan)
+    ForegroundLoad::of_process().count_requests(1);
 }
 
 RequestMeter::Latencies RequestMeter::latencies(RequestKind kind, Level level) const {

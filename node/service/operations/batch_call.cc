@@ -4,6 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
+#include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/foreground_load.h"
 #include "node/service/convert.h"
 
 namespace kv {
@@ -56,6 +58,9 @@ BatchCall::BatchCall(const Operations& operations, v1::BatchRequest& request, In
       buckets_of_gets_(buckets_of_gets(request)),
       order_(request) {
   for (int i = 0; i < count_; ++i) response_.add_results();
+  ForegroundLoad& load = ForegroundLoad::of_process();
+  if (!request.background()) load.count_requests(static_cast<std::uint64_t>(count_));
+  response_.set_cluster_busy(load.is_cluster_busy(monotonic_now()));
 }
 
 std::size_t BatchCall::reads_at_once() const {

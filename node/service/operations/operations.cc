@@ -113,7 +113,8 @@ void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone do
                      const Bill& bill) const {
   buckets_.find(
       request.bucket(), deadline,
-      [=, this, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
+      [=, this, &request, done = std::move(done)](const storage::Bucket& bucket,
+                                                  const v1::Failure& unknown) mutable {
         if (unknown.code() != 0) return done({}, unknown);
         if (bucket.policy == PolicyKind::kRedis) return get_string(bucket, request, deadline, done);
         auto key = checked_key(bucket, request.key());
@@ -123,14 +124,15 @@ void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone do
         if (!session.ok()) return done({}, not_applied(session.status()));
         const Partition partition = ring_.partition_of(*key, bucket.n);
         ClientGet get{0, partition, *std::move(key), level_of(request.level(), bucket), deadline};
-        read(std::move(get), *std::move(session), merged(bucket, done, bill));
+        read(std::move(get), *std::move(session), merged(bucket, std::move(done), bill));
       });
 }
 
 void Operations::read(ClientGet get, std::optional<Session> session, GetDone done) const {
   const Partition partition = get.partition;
   if (session.has_value()) get.session = needs_of(*session, partition);
-  auto answer = [done, this, partition, session](const ClientReadReply& reply) {
+  auto answer = [done, this, partition,
+                 session = std::move(session)](const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
     v1::GetResponse response;
     to_proto(reply, ring_, &response);
@@ -305,7 +307,8 @@ void Operations::change(const Request& request, const std::string& token, Condit
                         "the condition that the key has not changed needs a token")));
   buckets_.find(
       request.bucket(), deadline,
-      [=, this, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
+      [=, this, &request, done = std::move(done), stored_for = std::move(stored_for)](
+          const storage::Bucket& bucket, const v1::Failure& unknown) mutable {
         if (unknown.code() != 0) return done({}, unknown);
         if (bucket.policy == PolicyKind::kRedis && is_command(request))
           return change_by_command(bucket, request, deadline, done);
@@ -324,7 +327,7 @@ void Operations::change(const Request& request, const std::string& token, Condit
         ClientWrite one{*std::move(write), 0, partition, deadline, request.first_attempt()};
         if (bucket.policy == PolicyKind::kCustom && one.value.has_value())
           return put_merged(bucket, std::move(one), *std::move(session), done, bill);
-        this->write(std::move(one), *std::move(session), done);
+        this->write(std::move(one), *std::move(session), std::move(done));
       });
 }
 

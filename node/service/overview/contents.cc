@@ -15,6 +15,7 @@
 #include "node/ring/topology.h"
 #include "node/runtime/shard/clock.h"
 #include "node/storage/collections.h"
+#include "node/storage/journal.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
 
@@ -31,8 +32,10 @@ constexpr std::int64_t kRests = 20;  // so many times as long as it works
 // so this builds one over a snapshot of the engine.
 class StoredRedisKeys {
  public:
-  StoredRedisKeys(const storage::Engine& engine, Partition partition)
-      : stored_(engine.snapshot()), replica_(partition, state_of(*stored_, partition), {}) {
+  StoredRedisKeys(const storage::Engine& engine, const storage::StoredJournal& journal,
+                  Partition partition)
+      : stored_(engine.snapshot()),
+        replica_(partition, state_of(*stored_, journal, partition), {}) {
     // The latest format's rules can read the data of every format.
     replica_.use_format(kLatestFormat, kLatestFormat);
   }
@@ -58,10 +61,10 @@ class StoredRedisKeys {
 
  private:
   // Only provisional deletes depend on the state, so an empty one stands in if it cannot be read.
-  static storage::ReplicaState state_of(const storage::Readable& stored, Partition partition) {
-    const auto record = stored.get(storage::Family::kMeta, storage::replica_key(partition));
-    if (!record.ok() || !record->has_value()) return {};
-    return storage::decode_replica(**record).value_or(storage::ReplicaState{});
+  static storage::ReplicaState state_of(const storage::Readable& stored,
+                                        const storage::StoredJournal& journal,
+                                        Partition partition) {
+    return journal.read_state(stored, partition).value_or(storage::ReplicaState{});
   }
 
   const std::unique_ptr<const storage::Readable> stored_;
@@ -122,13 +125,15 @@ void BucketContents::count() {
   const Ring ring(ring_);  // one version
   const Counts counts = begin_();
   const std::size_t most = std::max<std::size_t>(kFewObjects, kMostObjects / ring.partitions());
+  storage::StoredJournal journal;
+  journal.read(engine_).IgnoreError();  // Then the replica records alone serve for an estimate.
   All all;
   std::int64_t worked_us = 0;
   for (std::uint32_t i = 0; i < ring.all_partitions(); ++i) {
     const Partition partition{static_cast<std::uint16_t>(i)};
     if (partition == ring.catalog()) continue;
     const Instant began = monotonic_now();
-    if (counts(partition)) count_objects(partition, most, all);
+    if (counts(partition)) count_objects(partition, journal, most, all);
     list_lost(partition, all.lost);
     keep_latest(all.lost);
     const std::int64_t took_us = elapsed_us(began, monotonic_now());
@@ -141,7 +146,8 @@ void BucketContents::count() {
   is_counting_ = false;
 }
 
-void BucketContents::count_objects(Partition partition, std::size_t most, All& all) const {
+void BucketContents::count_objects(Partition partition, const storage::StoredJournal& journal,
+                                   std::size_t most, All& all) const {
   const std::string prefix = storage::partition_prefix(partition);
   const std::string end = storage::partition_end(partition);
   std::optional<StoredRedisKeys> redis_keys;
@@ -161,7 +167,7 @@ void BucketContents::count_objects(Partition partition, std::size_t most, All& a
     contents.set_bucket(name);
     contents.set_policy(std::string(policy(PolicyKind{first_key.front()}).name()));
     const bool is_redis = layout::is_redis(first_key);
-    if (is_redis && !redis_keys.has_value()) redis_keys.emplace(engine_, partition);
+    if (is_redis && !redis_keys.has_value()) redis_keys.emplace(engine_, journal, partition);
     // Mostly all keys of a database of Redis clients are in one partition.
     const bool has_all = is_redis && !layout::is_in_sharded_database(first_key);
     const std::size_t most_here = has_all ? kMostObjects : most;

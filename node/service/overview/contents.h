@@ -16,6 +16,7 @@
 #include "node/base/mutex.h"
 #include "node/ring/ring.h"
 #include "node/storage/engine.h"
+#include "node/storage/journal.h"
 
 namespace kv {
 
@@ -44,7 +45,8 @@ class BucketContents {
   };
 
   void count();
-  void count_objects(Partition partition, std::size_t most, All& all) const;
+  void count_objects(Partition partition, const storage::StoredJournal& journal, std::size_t most,
+                     All& all) const;
   void list_lost(Partition partition, std::vector<v1::Lost>& lost) const;
   bool rest(std::int64_t us);
 

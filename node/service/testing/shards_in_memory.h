@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "node/base/check.h"
+#include "node/runtime/shard/outgoing_frames.h"
 #include "node/runtime/shard/testing/gated_engine.h"
 #include "node/service/operations/operations.h"
 #include "node/service/watch/watch_hub.h"
@@ -95,8 +96,7 @@ class ShardsInMemory {
     for (options.core.shard = 0; options.core.shard < 2; ++options.core.shard) {
       options.core.shards = 2;
       ++options.seed;  // as in a node, no two replicas have the same actor
-      shards.push_back(std::make_unique<Shard>(options, ring_, NodeIndex{0}, engine_,
-                                               [](NodeIndex, const std::string&) {}));
+      shards.push_back(std::make_unique<Shard>(options, ring_, NodeIndex{0}, engine_, outgoing_));
     }
     return shards;
   }
@@ -104,6 +104,7 @@ class ShardsInMemory {
   storage::GatedEngine engine_;
   const Ring ring_;
   WatchHub watch_hub_;
+  OutgoingFrames outgoing_{[](NodeIndex, const std::string&) {}};
   const Shards shards_;
   const Operations operations_;
   const Watching watching_{

@@ -20,7 +20,7 @@ LEVEL_QUORUM: Level
 LEVEL_UNSPECIFIED: Level
 
 class BatchRequest(_message.Message):
-    __slots__ = ["operations"]
+    __slots__ = ["background", "operations"]
     class Operation(_message.Message):
         __slots__ = ["delete", "get", "put", "update"]
         DELETE_FIELD_NUMBER: _ClassVar[int]
@@ -32,12 +32,14 @@ class BatchRequest(_message.Message):
         put: PutRequest
         update: UpdateRequest
         def __init__(self, get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[PutRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ...) -> None: ...
+    BACKGROUND_FIELD_NUMBER: _ClassVar[int]
     OPERATIONS_FIELD_NUMBER: _ClassVar[int]
+    background: bool
     operations: _containers.RepeatedCompositeFieldContainer[BatchRequest.Operation]
-    def __init__(self, operations: _Optional[_Iterable[_Union[BatchRequest.Operation, _Mapping]]] = ...) -> None: ...
+    def __init__(self, operations: _Optional[_Iterable[_Union[BatchRequest.Operation, _Mapping]]] = ..., background: bool = ...) -> None: ...
 
 class BatchResponse(_message.Message):
-    __slots__ = ["results"]
+    __slots__ = ["cluster_busy", "results"]
     class Result(_message.Message):
         __slots__ = ["failure", "get", "write"]
         FAILURE_FIELD_NUMBER: _ClassVar[int]
@@ -47,9 +49,11 @@ class BatchResponse(_message.Message):
         get: GetResponse
         write: WriteResponse
         def __init__(self, get: _Optional[_Union[GetResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ...) -> None: ...
+    CLUSTER_BUSY_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
+    cluster_busy: bool
     results: _containers.RepeatedCompositeFieldContainer[BatchResponse.Result]
-    def __init__(self, results: _Optional[_Iterable[_Union[BatchResponse.Result, _Mapping]]] = ...) -> None: ...
+    def __init__(self, results: _Optional[_Iterable[_Union[BatchResponse.Result, _Mapping]]] = ..., cluster_busy: bool = ...) -> None: ...
 
 class Bucket(_message.Message):
     __slots__ = ["dropped", "dry_run", "eviction", "lasting_counters", "max_bytes", "merge", "n", "name", "pinned_to", "policy", "proposed", "samples", "slots", "spread", "ttl_ms", "whole"]

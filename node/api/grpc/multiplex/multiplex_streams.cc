@@ -13,6 +13,7 @@
 #include "node/api/grpc/calls.h"
 #include "node/api/grpc/multiplex/paused_writes.h"
 #include "node/api/grpc/multiplex/result_queue.h"
+#include "node/api/grpc/multiplex/window_updates.h"
 #include "node/base/limits.h"
 
 namespace kv {
@@ -29,6 +30,9 @@ constexpr int kMaxOperationBytes = 64 * 1024;
 // Clients need not count tag, timeout and framing exactly.
 constexpr int kOperationSlackBytes = 1024;
 constexpr std::int64_t kCheckPausedWritesMs = 2;
+// Window updates wait for the next results only while they stand for at most this many bytes. The
+// client's window is at least 64 KiB, and gRPC announces more at once while a larger message arrives.
+constexpr std::size_t kMaxUnannouncedBytes = 16 * 1024;
 
 // Why a message ends its stream, if it does. `last_tag` is that of the previous operation.
 grpc::Status check_message(const v1::MultiplexRequest& message, std::uint32_t last_tag) {
@@ -109,6 +113,8 @@ class MultiplexStreams::Stream final
   // Once this is set, no operation is accepted, and the call ends with it when nothing is owed.
   std::optional<grpc::Status> end_ ABSL_GUARDED_BY(mutex_);
   std::optional<std::size_t> writing_bytes_ ABSL_GUARDED_BY(mutex_);  // while a write is pending
+  // The bytes of requests that were read since anything was sent.
+  std::size_t unannounced_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_send_scheduled_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_release_scheduled_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_broken_ ABSL_GUARDED_BY(mutex_) = false;  // Results are dropped.
@@ -203,11 +209,18 @@ void MultiplexStreams::Stream::on_read(bool ok) {
   if (ok) {
     const std::optional<std::size_t> room = accept_operations();
     lock.unlock();
-    connection().note_message(incoming_.ByteSizeLong());
+    const std::size_t bytes = incoming_.ByteSizeLong();
+    connection().note_message(bytes);
     if (room.has_value()) start_operations(*room);
     cancel_operations();
     incoming_ = {};  // An idle stream keeps no buffers.
     lock.lock();
+    unannounced_bytes_ += bytes;
+    std::optional<DeferWindowUpdates> defer;
+    if (room.has_value() && owed_ > 0 && unannounced_bytes_ <= kMaxUnannouncedBytes)
+      defer.emplace();
+    else
+      unannounced_bytes_ = 0;
     if (!is_finished_) read(&incoming_);
   } else if (!end_.has_value()) {
     end_ = grpc::Status::OK;
@@ -355,7 +368,11 @@ void MultiplexStreams::Stream::send() {
     owed_ -= static_cast<std::size_t>(message.response.results_size());
     if (is_broken_) continue;
     writing_bytes_ = message.bytes;
-    write(message.response);
+    unannounced_bytes_ = 0;
+    if (const std::optional<bool> ok = write_now(message.response); ok.has_value()) {
+      writing_bytes_.reset();
+      is_broken_ |= !*ok;
+    }
   }
   connection().hold_response(results_.bytes() + writing_bytes_.value_or(0));
   is_finished_ = end_.has_value() && owed_ == 0 && !writing_bytes_.has_value();

@@ -29,7 +29,7 @@ class Completion {
     is_published_.store(true, std::memory_order_release);
     return this;
   }
-  // Releases the owner of a tag that gRPC will never return.
+  // Releases the owner of a tag that the queue will never return.
   void abandon() { owner_.reset(); }
 
   // Handles what a completion queue has returned.

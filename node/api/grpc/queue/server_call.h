@@ -9,8 +9,10 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "node/api/grpc/listener/client_connections.h"
 #include "node/api/grpc/queue/completion.h"
 
@@ -51,11 +53,17 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
 
   void* finish_tag() { return finished_.publish(); }
 
+  // Calls `start`, which starts an operation with the tag of `completion`. If gRPC ends the operation
+  // within that call, this returns its verdict, and the completion's handler does not run. That saves
+  // waking a thread of the queue. The caller must keep the call alive by itself.
+  std::optional<bool> try_at_once(Completion& completion, absl::FunctionRef<void()> start);
+
  private:
   // Tells connection() what has arrived with the call.
   virtual void note_arrival() {}
   void on_arrived(bool ok);
   void report_cancellation();
+  void call_at(gpr_timespec time, std::function<void()> then);
 
   std::shared_ptr<const Method> method_;  // Released last, because the server waits for that.
   grpc::ServerContext context_;
@@ -138,6 +146,10 @@ class BidiServerCall : public ServerCall {
 
   void read(Request* message) { stream_.Read(message, read_.tag(shared_from_this())); }
   void write(const Response& message) { stream_.Write(message, written_.tag(shared_from_this())); }
+  // Like write(), but if the message leaves at once, this returns what on_written() would have got.
+  std::optional<bool> write_now(const Response& message) {
+    return try_at_once(written_, [&] { write(message); });
+  }
   void finish(const grpc::Status& status) { stream_.Finish(status, finish_tag()); }
 
  private:

@@ -67,7 +67,7 @@ void ServerQueue::take_turn(void* tag, bool ok) {
   const Instant until = after_us(monotonic_now(), kCollectEventsUs);
   do {
     Completion::run(tag, ok);
-  } while (monotonic_now() < until &&
+  } while (turn.has_work() && monotonic_now() < until &&
            queue_->AsyncNext(&tag, &ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) ==
                grpc::CompletionQueue::GOT_EVENT);
 }
