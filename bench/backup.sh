@@ -11,33 +11,54 @@ timed_step() {
     '{ printf "| %s | %.1f s | %s | %.1f s | %.1f s |\n", name, $1, rate, $2 + $3, nodes / 1000 }' "$bench_folder/time"
 }
 
-# Errors are counted in the result.
-load_window() { "$load" bench mixed --records 1000 --callers 8 --warmup 0 --seconds "$window" --timeout 2s --keep -o json || true; }
+# Errors are counted in the result. The warm-up gives a restore the time to notice the load.
+load_window() { "$load" bench mixed --records 1000 --callers 8 --warmup 500ms --seconds "${window_ms}ms" --timeout 2s --keep -o json || true; }
 
-# beside_clients NAME START ARGUMENT...: a row for the load during that command of kv, from when it has printed START.
-beside_clients() {
-  local pid i result alone=$bench_folder/alone during=$bench_folder/during log=$bench_folder/log
-  for i in 1 2 3 4 5; do load_window; done >"$alone"
+stored_keys() { "$kv" status -o json | jq '.nodes[0].keys'; }
+
+# Prints how many keys the cluster gains per second over one window.
+storing_rate() {
+  local before began
+  before=$(stored_keys) began=$EPOCHREALTIME
+  sleep "${window_ms}e-3"
+  jq -n "($(stored_keys) - $before) / ($EPOCHREALTIME - $began)"
+}
+
+# sample_beside START ARGUMENT...: prints a JSON object about the load before and during that command of kv, from when it has printed START.
+sample_beside() {
+  local pid loader alone stored idle_rate=0 loaded_rate log=$bench_folder/log during=$bench_folder/during
+  alone=$(load_window)
+  sleep 1.5 # The cluster no longer counts as busy then.
+  stored=$(stored_keys)
   : >"$log"
-  "$kv" "${@:3}" >>"$log" 2>&1 &
+  "$kv" "${@:2}" >>"$log" 2>&1 &
   pid=$!
-  while [[ $(<"$log") != *$2* ]] && kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
-  for ((i = 0; i < 15; i++)); do
-    result=$(load_window)
-    kill -0 "$pid" 2>/dev/null || break
-    echo "$result"
-  done >"$during"
-  if kill "$pid" 2>/dev/null; then wait "$pid" || true; else wait "$pid" || die "$1 failed: $(<"$log")"; fi
-  [[ -s $during ]] || die "$1 ended before the load was measured: use more --keys"
-  for i in 1 2 3 4 5; do load_window; done >>"$alone"
-  jq -nr -L "$KV_ROOT/bench" --arg name "$1" --slurpfile alone "$alone" --slurpfile during "$during" '
+  while [[ $(<"$log") != *$1* ]] && kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
+  if [[ $2 == restore ]]; then
+    while (($(stored_keys) < stored + 5000)) && kill -0 "$pid" 2>/dev/null; do sleep 0.1; done
+    idle_rate=$(storing_rate)
+  fi
+  load_window >"$during" &
+  loader=$!
+  sleep 0.5
+  loaded_rate=$(storing_rate)
+  wait "$loader"
+  kill "$pid" 2>/dev/null || die "kv $2 ended before the load was measured; use more --keys. It printed: $(<"$log")"
+  wait "$pid" || true
+  converge
+  jq -c --argjson alone "$alone" "{alone: \$alone, during: ., idle_rate: $idle_rate, loaded_rate: $loaded_rate}" "$during"
+}
+
+# sample_row NAME: a row for the samples on standard input.
+sample_row() {
+  jq -sr -L "$KV_ROOT/bench" --arg name "$1" '
     include "text";
     def median(f): map(f) | sort | .[length / 2 | floor];
-    def ratio(f): ($during | median(f)) / ($alone | median(f)) | two_places;
-    def slowest: map(.latency_us.max) | max / 1000 | round;
+    def ratio(f): median((.during | f) / (.alone | f)) | two_places;
+    def slowest(f): map(f.latency_us.max) | max / 1000 | round;
     "| \($name) | \(ratio(.ops_per_second)) | \(ratio(.latency_us.p50)) | \(ratio(.latency_us.p99)) | " +
-    "\($during | slowest) ms (\($alone | slowest) ms) | \($during | map(.errors) | add) | " +
-    "\($alone | map(.ops_per_second | round) | "\(min | number) to \(max | number)") |"'
+    "\(slowest(.during)) ms (\(slowest(.alone)) ms) | \(map(.during.errors) | add) | " +
+    "\(if .[0].idle_rate > 0 then median(.loaded_rate / .idle_rate) | two_places else "" end) |"'
 }
 
 converge() {
@@ -47,8 +68,7 @@ converge() {
 }
 
 backup_scenario() {
-  local backups=$bench_folder/backups found window=2s
-  ((keys >= 2000000)) || window=100ms
+  local backups=$bench_folder/backups found round window_ms=$((keys / 400 < 3000 ? keys / 400 : 3000)) samples=$((rounds < 7 ? rounds : 7))
   local -x KV_TIMEOUT=30s
   cluster up >&2
   watch_cluster 3
@@ -66,15 +86,19 @@ backup_scenario() {
   watch_cluster 3
   timed_step restore restore "$backups" --retry-for 5m
   converge
-  printf '\nThe backup of %s keys has %d MiB. Each sample of the load below lasts %s.\n\n' \
-    "$(with_commas "$keys")" $(($(stat -c %s "$backups"/*) >> 20)) "$window"
+  printf '\nThe backup of %s keys has %d MiB. Each sample of the load below lasts %d ms.\n\n' \
+    "$(with_commas "$keys")" $(($(stat -c %s "$backups"/*) >> 20)) "$window_ms"
 
   load_window >/dev/null
-  printf '| during | throughput ratio | p50 ratio | p99 ratio | slowest request (load alone) | errors | requests per second, load alone |\n'
+  printf '| during | throughput ratio | p50 ratio | p99 ratio | slowest request (load alone) | errors | share of its idle speed |\n'
   printf '|---|---|---|---|---|---|---|\n'
-  beside_clients backup '' backup "$bench_folder/more"
-  beside_clients 'restore with `--in-flight 1`' restoring restore "$backups" --only redis0 --into redis2 --in-flight 1
-  beside_clients restore restoring restore "$backups" --only redis0 --into redis1
+  for ((round = 1; round <= samples; round++)); do sample_beside '' backup "$bench_folder/more"; done | sample_row backup
+  for ((round = 1; round <= samples; round++)); do
+    sample_beside restoring restore "$backups" --only redis0 --into "redis$round"
+  done | sample_row restore
+  for ((round = 1; round <= samples; round++)); do
+    sample_beside restoring restore "$backups" --only redis0 --into "redis$((7 + round))" --full-speed
+  done | sample_row 'restore with `--full-speed`'
   found=$(redis-cli -p "$(redis_port_of 3)" DBSIZE)
   [[ $found == "$keys" ]] || die "$found of $keys keys were restored"
   cluster down >&2

@@ -31,7 +31,7 @@ kv_library(kv_client_testing
   DEPS kv_client kv_proto_services Threads::Threads)
 
 kv_test(client_unit_test
-  SRCS src/backoff_test.cc src/batch_retry_test.cc src/codec_test.cc src/failure_test.cc src/messages_test.cc
+  SRCS src/backoff_test.cc src/batch_retry_test.cc src/codec_test.cc src/duty_cycle_test.cc src/failure_test.cc src/messages_test.cc
        src/connected/course_test.cc src/connected/fleet_test.cc src/connected/places_test.cc
        src/policies/balancer_test.cc src/policies/breaker_test.cc src/policies/late_test.cc src/policies/lru_test.cc
        src/policies/retry_budget_test.cc

@@ -11,14 +11,19 @@
 #include "client/src/batch_retry.h"
 #include "client/src/callback.h"
 #include "client/src/cluster.h"
+#include "client/src/duty_cycle.h"
 #include "client/src/single.h"
 
 namespace kv::client {
 class BatchPipeline::Impl {
  public:
   Impl(Client& client, Cluster& cluster, BatchPipelineOptions options)
-      : client_(client), cluster_(cluster), options_(std::move(options)) {
+      : client_(client),
+        cluster_(cluster),
+        options_(std::move(options)),
+        duty_(options_.in_flight) {
     if (options_.in_flight < 1 || options_.in_flight > 256) std::abort();
+    options_.batch.background |= options_.yields;
     for (std::size_t i = 0; i < options_.in_flight; ++i) threads_.emplace_back([this] { work(); });
   }
 
@@ -64,14 +69,28 @@ class BatchPipeline::Impl {
     while (true) {
       changed_.wait(lock, [this] { return closed_ || !queue_.empty(); });
       if (queue_.empty()) return;
+      if (!await_turn(lock)) continue;
       Job job = std::move(queue_.front());
       queue_.pop_front();
+      duty_.on_started(Clock::now());
       lock.unlock();
       call_back("a function that gets results", job.done, answer(std::move(job.operations)));
       lock.lock();
+      duty_.on_ended(Clock::now(), options_.yields && cluster_.is_busy());
       --unanswered_;
       changed_.notify_all();
     }
+  }
+
+  // Returns true if a batch may start now. Otherwise it waits until something may have changed.
+  bool await_turn(std::unique_lock<std::mutex>& lock) {
+    const std::optional<DutyCycle::Time> start = duty_.next_start();
+    if (cancelled_ || (start.has_value() && *start <= Clock::now())) return true;
+    if (start.has_value())
+      changed_.wait_until(lock, *start);
+    else
+      changed_.wait(lock);
+    return false;
   }
 
   std::vector<OperationResult> answer(std::vector<Operation> operations) {
@@ -103,9 +122,10 @@ class BatchPipeline::Impl {
 
   Client& client_;
   Cluster& cluster_;
-  const BatchPipelineOptions options_;
+  BatchPipelineOptions options_;
   std::mutex mutex_;
   std::condition_variable changed_;  // anything below
+  DutyCycle duty_;
   std::deque<Job> queue_;
   std::size_t unanswered_ = 0;  // queued or at work
   bool cancelled_ = false;

@@ -347,6 +347,7 @@ Result<std::vector<OperationResult>> Client::batch(const std::vector<Operation>&
   const Clock::time_point deadline = Clock::now() + options.timeout;
   Result<v1::BatchResponse> response = send_batch(*cluster_, operations, options);
   if (!response.ok()) return std::move(response.failure());
+  cluster_->set_busy(response->cluster_busy());
   while (ask_for_rest(*cluster_, operations, options, deadline, *response)) continue;
   std::vector<OperationResult> results;
   results.reserve(operations.size());

@@ -95,6 +95,10 @@ class Cluster {
 
   const std::shared_ptr<Identity>& identity() const { return identity_; }
 
+  // Whether the latest response to a batch said that the cluster is busy with other clients.
+  bool is_busy() const { return is_busy_; }
+  void set_busy(bool is_busy) { is_busy_ = is_busy; }
+
   // A different number each time, for the jitter of one request.
   std::uint64_t next_seed();
 
@@ -110,6 +114,7 @@ class Cluster {
  private:
   const std::shared_ptr<Identity> identity_;
   std::atomic<std::uint64_t> seed_;
+  std::atomic<bool> is_busy_ = false;
   const std::unique_ptr<Multiplexer> multiplexer_;
 };
 

@@ -155,6 +155,7 @@ v1::BatchRequest batch_request(const std::vector<Operation>& operations,
   WriteOptions write{
       .bucket = options.bucket, .level = options.level, .durability = options.durability};
   v1::BatchRequest request;
+  request.set_background(options.background);
   for (const Operation& operation : operations) {
     v1::BatchRequest::Operation* added = request.add_operations();
     write.token = operation.token;

@@ -1,6 +1,7 @@
 #include "client/src/single.h"
 
 #include "client/src/messages.h"
+#include "kv/limits.h"
 
 namespace kv::client {
 namespace {
@@ -67,7 +68,9 @@ OperationResult send_single(Client& client, const Operation& operation, const Ba
 Result<std::vector<OperationResult>> send_all(Client& client,
                                               const std::vector<Operation>& operations,
                                               const BatchOptions& options) {
-  if (operations.size() != 1) return client.batch(operations, options);
+  // Only a batch can say that it is in the background, but it has no room for the largest values.
+  const bool needs_batch = options.background && check_batch(operations).ok();
+  if (operations.size() != 1 || needs_batch) return client.batch(operations, options);
   OperationResult result = send_single(client, operations.front(), options);
   if (!result.ok()) return std::move(result.failure());
   return std::vector<OperationResult>{std::move(result)};

@@ -284,6 +284,8 @@ struct BatchOptions {
   Level level = Level::kDefault;
   std::chrono::milliseconds timeout = kDefaultTimeout;
   Durability durability = Durability::kOs;
+  // The batch does not make the cluster count as busy. BatchPipelineOptions::yields sets it.
+  bool background = false;
 };
 
 // The answer to one operation of a batch: to a get, or to a write.

@@ -107,6 +107,7 @@ class RestoreCommand : public ClientCommand {
     flags.number("--skip", settings_.reading.skip, 0, INT64_MAX,
                  "Continue an interrupted restore after this line");
     flags.number("--in-flight", settings_.in_flight, 1, 256, "Concurrent requests [8]");
+    flags.on("--full-speed", settings_.full_speed, "Do not pause for other clients of the cluster");
     flags.duration("--retry-for", settings_.retry_for, "How long to retry what fails [30s]");
     flags.base64("PREFIX is base64");
   }

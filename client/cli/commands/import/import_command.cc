@@ -39,6 +39,7 @@ class Import : public ClientCommand {
     flags.number("--batch", settings_.batch, 1, client::kMaxBatchOperations,
                  "Records sent in one request [200]");
     flags.number("--in-flight", settings_.in_flight, 1, 256, "Concurrent requests [8]");
+    flags.on("--full-speed", settings_.full_speed, "Do not pause for other clients of the cluster");
     flags.duration("--retry-for", settings_.retry_for, "How long to retry what fails [30s]");
     flags.base64("The columns of TSV are base64");
     flags.on("--base-only", base_only_,

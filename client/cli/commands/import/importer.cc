@@ -73,10 +73,12 @@ Importer::Importer(std::istream& text, const ImportSettings& settings, const Opt
       pipeline_(client, {.batch = batch_options(options, settings.durability),
                          .in_flight = settings.in_flight,
                          .retry_for = settings.retry_for,
-                         .on_retry = [this](const client::Failure& failure) {
-                           log_.retrying(failure);
-                           if (interrupt_.seen()) pipeline_.cancel();
-                         }}) {}
+                         .on_retry =
+                             [this](const client::Failure& failure) {
+                               log_.retrying(failure);
+                               if (interrupt_.seen()) pipeline_.cancel();
+                             },
+                         .yields = !settings.full_speed}) {}
 
 ExitCode Importer::run() {
   read_all();

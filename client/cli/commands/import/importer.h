@@ -27,6 +27,7 @@ struct ImportSettings {
   client::Durability durability = client::Durability::kOs;
   std::uint64_t batch = 200;    // records in one request
   std::uint64_t in_flight = 8;  // requests at the same time
+  bool full_speed = false;      // Do not yield to other clients.
   std::chrono::milliseconds retry_for{30'000};
   std::optional<std::uint64_t> bytes{};  // of the text, where that is known
   // For a restore: the buckets to create first, and which lines to take. `select` may change them.
