@@ -90,6 +90,7 @@ list(REMOVE_DUPLICATES around_the_core)
 kv_binary(kvnode_planted SRCS planted/planted_bug.cc ${around_the_core}
           DEPS kv_core_sim kv_feed_sim kv_cluster_health kv_rdb kv_version kv_asio kv_log kv_memory OpenSSL::SSL OpenSSL::Crypto kv_proto_services kv_proto_node_services kv_lua kv_lua51 nlohmann_json::nlohmann_json CLI11::CLI11
                kv_rocksdb gRPC::grpc++_reflection)
+target_link_options(kvnode_planted PRIVATE "LINKER:--wrap=sendmsg") # As kvnode.
 kv_test(e2e_planted_test E2E TIMEOUT 300 SRCS planted/planted_test.cc DEPS kv_e2e_harness)
 
 # For the stage "languages" of scripts/test.

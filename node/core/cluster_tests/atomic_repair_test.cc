@@ -129,7 +129,9 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
       far_snapshots_.insert(page->snapshot->id);
   }
 
-  void on_commit(std::size_t, const storage::WriteBatch& batch) override {
+  void on_commit(std::size_t node, const storage::WriteBatch& batch) override {
+    for (const auto& [name, change] : batch.changes())
+      writer_log_rows_ += node == kWriter && name.first == storage::Family::kLog ? 1U : 0U;
     for (const auto& [name, change] : batch.changes())
       if (name.first == storage::Family::kMeta &&
           name.second.starts_with(storage::staged_prefix(kOnly)))
@@ -142,6 +144,7 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
   }
 
   int appended_ = 0;
+  std::size_t writer_log_rows_ = 0;
   std::size_t staged_bytes_ = 0;           // Of all pages that were ever committed.
   std::set<std::uint64_t> far_snapshots_;  // Those of several pages that crossed a link.
   std::size_t most_runs_ = 0;              // In any committed replica clock.
@@ -166,17 +169,18 @@ TEST_P(AtomicRepair, WorksWithinOneRegion) {
   expect_catch_up();
 }
 
-// A simulated node dies if a commit fails.
-TEST_P(AtomicRepair, IsServedWithoutACommitByANodeWithAFullDisk) {
+TEST_P(AtomicRepair, IsServedWithoutStoringTheLogWhileTheDiskIsFull) {
   sim::Cluster& cluster = fall_behind({"eu", "eu"});
   append(3);  // Their log entries are only in the journal.
   cluster.nodes().deliver(kWriter, 0, DiskSpaceChanged{"disk full", kNever});
   cluster.run_for(500);
-  cluster.disks().engine(kWriter).set_faults({.commit = absl::ResourceExhaustedError("disk full")});
-  ASSERT_TRUE(heal_until_installing());
-  EXPECT_TRUE(cluster.nodes().is_up(kWriter));
-  ASSERT_TRUE(cluster.run_until([&] { return !is_installing(); }, 20'000));
-  EXPECT_EQ(shown_at(kReader), appended_);
+  writer_log_rows_ = 0;
+  cluster.network().heal_all();
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.inspect().clocks_are_equal(); }, 20'000));
+  EXPECT_GT(staged_bytes_, 0U);
+  EXPECT_EQ(writer_log_rows_, 0U);
+  cluster.nodes().deliver(kWriter, 0, DiskSpaceChanged{});
+  expect_catch_up();
 }
 
 TEST_P(AtomicRepair, CrossesTheLinkOnceForARegion) {
