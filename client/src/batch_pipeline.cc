@@ -57,6 +57,11 @@ class BatchPipeline::Impl {
     changed_.notify_all();
   }
 
+  std::chrono::milliseconds paused() {
+    const std::lock_guard lock(mutex_);
+    return std::chrono::duration_cast<std::chrono::milliseconds>(duty_.paused());
+  }
+
  private:
   struct Job {
     std::vector<Operation> operations;
@@ -142,5 +147,6 @@ void BatchPipeline::submit(std::vector<Operation> operations, Done done) {
 }
 void BatchPipeline::drain() { impl_->drain(); }
 void BatchPipeline::cancel() { impl_->cancel(); }
+std::chrono::milliseconds BatchPipeline::paused() const { return impl_->paused(); }
 
 }  // namespace kv::client

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <utility>
 
 namespace kv::client {
 
@@ -30,8 +31,12 @@ class DutyCycle {
     return started_ < batches_per_round_ ? std::optional(paused_until_) : std::nullopt;
   }
 
+  // Returns the sum of the pauses that further batches have followed.
+  Time::duration paused() const { return paused_; }
+
   void on_started(Time now) {
     if (running_++ == 0) round_began_ = now;
+    paused_ += std::exchange(next_pause_, {});
     ++started_;
   }
 
@@ -42,7 +47,9 @@ class DutyCycle {
     started_ = 0;
     const auto pause =
         std::chrono::duration_cast<Time::duration>((now - round_began_) * kPausePerRound);
-    paused_until_ = now + std::min<Time::duration>(pause, kLongestPause);
+    next_pause_ =
+        std::min<Time::duration>(pause, is_yielding_ ? kLongestPause : std::chrono::seconds(0));
+    paused_until_ = now + next_pause_;
   }
 
  private:
@@ -52,6 +59,8 @@ class DutyCycle {
   std::size_t started_ = 0;  // Since none was running.
   Time round_began_{};
   Time paused_until_{};
+  Time::duration next_pause_{};
+  Time::duration paused_{};
 };
 
 }  // namespace kv::client

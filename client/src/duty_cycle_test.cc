@@ -29,6 +29,7 @@ TEST(DutyCycle, PausesInProportionToEachRoundWhileTheClusterIsBusy) {
   EXPECT_EQ(duty.next_start(), at_ms(1175));
 
   duty.on_started(at_ms(2000));
+  EXPECT_EQ(duty.paused(), std::chrono::milliseconds(75));
   duty.on_ended(at_ms(60'000), true);
   EXPECT_EQ(duty.next_start(), at_ms(60'000) + DutyCycle::kLongestPause);
   duty.on_started(at_ms(70'000));

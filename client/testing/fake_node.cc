@@ -161,8 +161,10 @@ class FakeNode::KeyValue : public v1::KeyValue::Service {
   grpc::Status Batch(grpc::ServerContext* context, const v1::BatchRequest* request,
                      v1::BatchResponse* response) override {
     if (const auto status = node_.before("Batch", *context); status.has_value()) return *status;
-    for (const auto& operation : request->operations())
+    for (const auto& operation : request->operations()) {
+      if (operation.has_put()) remember(node_.last_put_, operation.put());
       *response->add_results() = node_.carry_out(operation);
+    }
     return grpc::Status::OK;
   }
 

@@ -62,6 +62,9 @@ class BatchPipeline {
   // From now on nothing is repeated: what is in flight is answered with its next result.
   void cancel();
 
+  // How long the pipeline has paused for other clients so far. See BatchPipelineOptions::yields.
+  std::chrono::milliseconds paused() const;
+
  private:
   class Impl;
   std::unique_ptr<Impl> impl_;

@@ -41,7 +41,19 @@ class SharedTurns : public testing::Test {
       shards_[i]->post(PeerUp{kPeer});
       shards_[i]->post(FromPeer{kPeer, {Partition{i}, Probe{Clock{}.digest(), Clock{}.digest()}}},
                        0);
+      await_caught_up(i);
       EXPECT_EQ(put(i, "v").get().outcome, Outcome::kApplied);
+    }
+  }
+
+  // A put would overtake the probe, and be forwarded by a replica that is still catching up.
+  void await_caught_up(std::uint16_t shard) {
+    const std::uint64_t catalogs = shard == ring_.catalog().value % kShards ? 1 : 0;
+    for (bool is_done = false; !is_done;) {
+      const auto unfit = std::make_shared<std::promise<std::uint64_t>>();
+      shards_[shard]->inspect(
+          [unfit](const CoreStatus& status) { unfit->set_value(status.replicas_unfit); });
+      is_done = unfit->get_future().get() <= catalogs;
     }
   }
 

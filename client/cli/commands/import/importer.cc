@@ -13,6 +13,8 @@
 namespace kv::cli {
 namespace {
 
+constexpr std::int64_t kNotablePauseS = 5;
+
 // What goes for one record only; anything else goes for those after it, too, and the import ends.
 bool concerns_one_record(const client::Failure& failure) {
   if (failure.outcome != client::Outcome::kNotApplied) return false;
@@ -84,6 +86,10 @@ ExitCode Importer::run() {
   read_all();
   send(batcher_.take());
   pipeline_.drain();
+  if (const auto seconds = pipeline_.paused().count() / 1000; seconds >= kNotablePauseS)
+    log_.remarked(absl::StrCat(
+        "paused for ", seconds,
+        " s in all, because other clients use the cluster; --full-speed turns that off"));
   check_size_limits();
   if (stop_) {
     ended_early_at_ = stopped_at_ - 1;
