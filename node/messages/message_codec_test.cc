@@ -463,6 +463,7 @@ RC_GTEST_PROP(BundleCodec, ItAcceptsOnlyWhatAPeerMessageMayHold, ()) {
 TEST(BundleCodec, TheAcknowledgementsOfManyPartitionsShareFramesOfBoundedSize) {
   const auto count_frames = [](std::uint16_t acks) {
     std::vector<Message> messages;
+    messages.reserve(acks);
     for (std::uint16_t i = 0; i < acks; ++i)
       messages.push_back({Partition{i}, Ack{Clock{Dot{Actor{1}, 1}}}});
     const std::string frames = frames_of(messages);
