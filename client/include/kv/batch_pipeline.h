@@ -36,7 +36,7 @@ struct BatchPipelineOptions {
   std::chrono::milliseconds retry_for{30'000};
   // Called before each repetition with what went wrong; on the pipeline's threads, several at once.
   std::function<void(const Failure&)> on_retry{};
-  // While the cluster is busy with other clients, pause for almost half of the time.
+  // While the cluster is busy with other clients, pause for about half of the time.
   bool yields = false;
 };
 
