@@ -19,7 +19,7 @@ class DutyCycle {
 
   // Other clients also run during a round, which makes it longer. With this factor they keep more than
   // half of their throughput, and the pipeline more than a third of its own (scripts/bench backup).
-  static constexpr double kPausePerRound = 1.0;
+  static constexpr double kPausePerRound = 1.25;
   // A round that had to wait for a dead node says nothing about the load.
   static constexpr std::chrono::seconds kLongestPause{2};
 

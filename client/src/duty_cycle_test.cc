@@ -26,10 +26,10 @@ TEST(DutyCycle, PausesInProportionToEachRoundWhileTheClusterIsBusy) {
   duty.on_ended(at_ms(1050), true);
   EXPECT_EQ(duty.next_start(), std::nullopt);
   duty.on_ended(at_ms(1100), true);
-  EXPECT_EQ(duty.next_start(), at_ms(1200));
+  EXPECT_EQ(duty.next_start(), at_ms(1225));
 
   duty.on_started(at_ms(2000));
-  EXPECT_EQ(duty.paused(), std::chrono::milliseconds(100));
+  EXPECT_EQ(duty.paused(), std::chrono::milliseconds(125));
   duty.on_ended(at_ms(60'000), true);
   EXPECT_EQ(duty.next_start(), at_ms(60'000) + DutyCycle::kLongestPause);
   duty.on_started(at_ms(70'000));
