@@ -27,7 +27,8 @@ class JournalWriter {
 
   // Returns the row of the current commit, for Replica::flush().
   storage::JournalRow& row() { return row_; }
-  // Adds that row to the batch, and continues a checkpoint. All replicas must have been flushed.
+  // Adds the current commit's row to the batch, and continues a checkpoint if one is running.
+  // Call it after Replica::flush() of all replicas.
   void flush(storage::WriteBatch& batch);
   // Erases all rows if no replica depends on them, as on an idle shard. Call it after flush().
   void erase_if_obsolete(storage::WriteBatch& batch);

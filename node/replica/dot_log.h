@@ -30,9 +30,9 @@ class DotLog {
 
   // Adds an entry to its actor's open group, after a flush() if it does not fit there.
   void add(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry);
-  // Moves all open groups into the batch.
+  // Writes the open groups (the entries that are still in memory) to the batch, and closes them.
   void flush(storage::WriteBatch& batch);
-  // Puts the same rows into a batch that is only read, and leaves the groups open.
+  // Like flush(), but leaves the groups open. For a batch that is read and never committed.
   void copy_open_groups(storage::WriteBatch& batch) const;
   void drop_unflushed() { open_.clear(); }
   bool has_open_groups() const { return !open_.empty(); }

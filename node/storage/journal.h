@@ -86,7 +86,7 @@ class StoredJournal {
     std::vector<JournalSection> sections;
     Actor journal{};  // See journal_actor().
   };
-  // Extends `state`, which was read from the partition's record.
+  // Adds the journal's newer dots and counts to `state`, as read from the partition's record.
   Replay extend(Partition partition, ReplicaState& state) const;
   // Reads that record and extends it. Returns an empty state without an actor if there is none.
   absl::StatusOr<ReplicaState> read_state(const Readable& engine, Partition partition) const;
@@ -97,7 +97,8 @@ class StoredJournal {
   std::map<Partition, std::vector<std::pair<Actor, JournalSection>>> sections_;
 };
 
-// Like StoredJournal::read_state(), for a single partition. It reads the whole journal.
+// Returns one partition's stored state. Each call reads the whole journal, so use StoredJournal for
+// several partitions.
 absl::StatusOr<ReplicaState> read_replica_state(const Readable& engine, Partition partition);
 
 }  // namespace kv::storage

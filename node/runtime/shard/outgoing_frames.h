@@ -22,7 +22,8 @@ namespace kv {
 // The encoded messages of one commit, by receiver. Not thread-safe.
 class CommitFrames {
  public:
-  // `uses_bundles`: see bundle_codec.h. Returns the bytes of anti-entropy among the messages.
+  // Encodes the messages, as bundles (bundle_codec.h) where possible if `uses_bundles` is set.
+  // Returns how many of the encoded bytes belong to anti-entropy.
   std::size_t add(const std::vector<Envelope>& messages, bool uses_bundles);
 
  private:
