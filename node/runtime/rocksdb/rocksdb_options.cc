@@ -12,6 +12,7 @@
 #include <limits>
 #include <string>
 
+#include "node/runtime/rocksdb/compaction_reads.h"
 #include "node/runtime/rocksdb/machine_memory.h"
 #include "node/runtime/rocksdb/table_samples.h"
 #include "node/runtime/rocksdb/tombstone_trigger.h"
@@ -24,6 +25,7 @@ namespace {
 
 constexpr double kBloomBitsPerKey = 10;  // 1 % false positives; most lookups of a new key end here
 constexpr std::size_t kMinWriteBufferBytes = 1 << 20;
+constexpr std::size_t kLevel0Bytes = 64 << 20;  // Four tables from write buffers of the usual size.
 
 // Of a table with small values the index and the filter take a twentieth. They are read as a whole, so tables and the parts of
 // the cache are sized for each other: a part holds those of several tables.
@@ -147,6 +149,8 @@ rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles hole
   db.max_background_jobs = static_cast<int>(options.background_jobs);
   // Only one compaction of level 0 runs at a time, so it is split to use further cores.
   db.max_subcompactions = std::clamp(options.background_jobs / 4, 1U, 4U);
+  buffer_compaction_reads(db);
+  db.writable_file_max_buffer_size = 256 << 10;  // Small enough to stay in the processor's cache.
   // Clients come before compaction.
   db.env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kLow);
   // The info log is short, and has no periodic statistics.
@@ -179,6 +183,10 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOption
 
   rocksdb::ColumnFamilyOptions objects = family;
   objects.write_buffer_size = std::max(options.write_buffer_bytes, kMinWriteBufferBytes);
+  // Each compaction of level 0 rewrites the whole next level. With small write buffers it therefore
+  // waits for more tables, but not for so many that reads become slow.
+  objects.level0_file_num_compaction_trigger =
+      static_cast<int>(std::clamp<std::size_t>(kLevel0Bytes / objects.write_buffer_size, 4, 8));
   // Most reads before a write find nothing, so the memtable has a filter, too. It holds only prefixes:
   // adding each leaf would cost writes more than it saves reads.
   objects.memtable_prefix_bloom_size_ratio = 0.02;

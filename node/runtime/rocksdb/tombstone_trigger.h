@@ -3,7 +3,7 @@
 //
 // In level 0, the tombstones of Redis keys count only while the disk is low. A job queue deletes
 // nearly all that it writes, so its tombstones would start a compaction after every flush. Normally
-// RocksDB compacts level 0 only once it has four tables.
+// RocksDB compacts level 0 only once it has four tables or more.
 // Commands rarely meet those tombstones, because the key cache knows which leaves are absent.
 #pragma once
 
