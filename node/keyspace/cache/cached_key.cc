@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "node/base/prefetch.h"
 #include "node/base/simulation.h"
 
 namespace kv {
@@ -55,6 +56,7 @@ bool is_before(std::string_view a, std::string_view b) {
 
 // Returns the offset of the first entry whose name is not less than `leaf`.
 std::size_t place_in(const std::string& page, std::string_view leaf) {
+  prefetch(page.data(), std::min(page.size(), kPageBytes));
   std::size_t at = 0;
   while (at < page.size()) {
     const PageEntry entry = entry_at(page, at);

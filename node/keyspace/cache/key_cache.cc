@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/hash.h"
+#include "node/base/prefetch.h"
 #include "node/base/sealed.h"
 #include "node/base/simulation.h"
 #include "node/keyspace/index/indexed_keys.h"
@@ -96,7 +97,9 @@ KeyCache::Entry* KeyCache::find(const Name& key) {
   ++lookups_;
   if (last_ != nullptr && is_it(*last_)) return last_;
   const auto found = by_hash_.find(hash_of(key));
-  if (found == by_hash_.end() || !is_it(*found->second)) return nullptr;
+  if (found == by_hash_.end()) return nullptr;
+  prefetch(found->second, sizeof(Entry));
+  if (!is_it(*found->second)) return nullptr;
   found->second->is_used = true;
   return last_ = found->second;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/base/bytes.h"
+#include "node/base/prefetch.h"
 #include "node/base/simulation.h"
 
 namespace kv {
@@ -79,10 +80,10 @@ void set_child_size(const PageEditor& page, const TreeSlot& slot, std::uint64_t 
   }
 }
 
-// Returns the slot of the child that `key` belongs to, and adds the earlier keys to `rank`. Once it
-// is inlined, a caller that ignores the rank only skips the numbers of the earlier slots.
-[[gnu::always_inline]] inline TreeSlot child_for(std::string_view page, std::string_view key,
-                                                 std::uint64_t& rank) {
+// Returns the slot of the child that `key` belongs to, and adds the earlier keys to `rank`.
+[[gnu::flatten]] TreeSlot child_for(std::string_view page, std::string_view key,
+                                    std::uint64_t& rank) {
+  prefetch(page.data(), page.size());
   ByteReader reader(page);
   reader.sized();
   for (std::size_t at = 0;;) {
@@ -97,8 +98,9 @@ void set_child_size(const PageEditor& page, const TreeSlot& slot, std::uint64_t 
 
 // Returns the slot of `key` in a bottom page, or an empty slot at the offset where it belongs. Adds
 // the earlier keys to `rank`.
-[[gnu::always_inline]] inline TreeSlot slot_for(std::string_view page, std::string_view key,
-                                                std::uint64_t& rank) {
+[[gnu::flatten]] TreeSlot slot_for(std::string_view page, std::string_view key,
+                                   std::uint64_t& rank) {
+  prefetch(page.data(), page.size());
   std::size_t at = 0;
   for (ByteReader reader(page); !reader.at_end(); at = page.size() - reader.left(), ++rank) {
     const std::string_view stored = reader.sized();

@@ -6,11 +6,12 @@
 #include <memory>
 #include <utility>
 
+#include "node/base/prefetch.h"
+
 namespace kv::storage {
 namespace {
 
 constexpr std::size_t kSlots = 31;  // With its counts, a node's heads then fill four cache lines.
-constexpr std::size_t kCacheLine = 64;
 constexpr std::size_t kTagBytes = 8;
 
 std::string_view user_key(std::string_view key) { return {key.data(), key.size() - kTagBytes}; }
@@ -40,13 +41,6 @@ std::size_t shared_prefix(const char* low, const char* high) {
   const std::string_view a = user_key(EntryTree::key_of(low));
   const std::string_view b = user_key(EntryTree::key_of(high));
   return static_cast<std::size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
-}
-
-// Asks for all cache lines of an object at once, so that their misses overlap.
-template <typename Object>
-void prefetch(const Object* object) {
-  for (std::size_t at = 0; at < sizeof(Object); at += kCacheLine)
-    __builtin_prefetch(reinterpret_cast<const char*>(object) + at);
 }
 
 }  // namespace
@@ -118,9 +112,9 @@ struct EntryTree::Inner : Node {
 
 template <typename Kind>
 Kind* EntryTree::make_node() {
-  std::size_t bytes = sizeof(Kind) + kCacheLine - 1;
+  std::size_t bytes = sizeof(Kind) + kCacheLineBytes - 1;
   void* memory = allocate_(bytes);
-  return new (std::align(kCacheLine, sizeof(Kind), memory, bytes)) Kind();
+  return new (std::align(kCacheLineBytes, sizeof(Kind), memory, bytes)) Kind();
 }
 
 EntryTree::EntryTree(std::function<char*(std::size_t)> allocate)
@@ -164,7 +158,7 @@ void EntryTree::insert(const char* entry) {
   for (std::size_t level = height_; level > 0; --level) {
     auto& parent = static_cast<Inner&>(*node);
     std::size_t slot = parent.rank(key);
-    prefetch(parent.children[slot]);
+    prefetch(parent.children[slot], sizeof(Node));
     if (slot > 0) low = parent.entries[slot - 1];
     if (slot < parent.count) high = parent.entries[slot];
     if (parent.children[slot]->count == kSlots) {
@@ -211,7 +205,7 @@ EntryTree::Position EntryTree::find(std::string_view key) const {
   const Node* node = root_;
   for (std::size_t level = height_; level > 0; --level) {
     node = static_cast<const Inner*>(node)->children[node->rank(key)];
-    prefetch(node);
+    prefetch(node, sizeof(Node));
   }
   return {nullptr, node, node->rank(key)};
 }
@@ -255,7 +249,7 @@ EntryTree::Position EntryTree::next(Position position) const {
     leaf = leaf->next;
     slot = 0;
     if (leaf == nullptr) return {};
-    if (leaf->next != nullptr) prefetch(leaf->next);
+    if (leaf->next != nullptr) prefetch(leaf->next, sizeof(Node));
   }
   constexpr std::size_t kAhead = 3;  // Entries lie in the order of insertion, so each is a miss.
   if (slot + kAhead < leaf->count) __builtin_prefetch(leaf->entries[slot + kAhead]);
