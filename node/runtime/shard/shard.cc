@@ -343,7 +343,9 @@ void Shard::Impl::post(Queued item, bool bulk) {
 // Makes some thread look at the queue. A busy one does so before it ends.
 void Shard::Impl::wake() {
   if (is_busy || is_woken) return;
-  if (current_turn != nullptr) return current_turn->add(*this);
+  // With many requests, the shard's thread begins while this one is still reading further ones.
+  if (current_turn != nullptr && queue_load.requests <= kMaxSharedEvents)
+    return current_turn->add(*this);
   is_woken = true;
   changed.notify_one();
 }
@@ -356,7 +358,7 @@ bool Shard::Impl::may_execute(Turn::Length length) {
 
 void Shard::Impl::help(Turn::Length length) {
   const MutexLock lock(mutex);
-  if (is_busy || is_stopping || !has_queued()) return;
+  if (is_busy || is_woken || is_stopping || !has_queued()) return;
   if (!is_much() && may_execute(length)) return execute_queue(kRoundsForOthers, length);
   is_woken = true;
   changed.notify_one();

@@ -68,8 +68,8 @@ class Shard {
 
   // While a Turn lives on a thread, what this thread queues waits for its end. Then this thread
   // executes it, unless another is at it. If it has queued a little work at each of several shards, it
-  // executes them together, with one commit and one send to each peer. Shards with much work use their
-  // own threads. A Turn inside another one joins the outer one.
+  // executes them together, with one commit and one send to each peer. A shard with much work uses its
+  // own thread, which may begin before the turn ends. A Turn inside another one joins the outer one.
   class Turn {
    public:
     // kBrief: others depend on this thread, so a shard with scripts or slow commits uses its own.
