@@ -71,12 +71,13 @@ void warn_of_http(RedisAccess& access, const boost::asio::ip::tcp::socket& socke
 
 }  // namespace
 
-RedisConnection::RedisConnection(boost::asio::ip::tcp::socket socket, RedisAccess& access,
-                                 std::uint64_t id, std::function<void()> on_end,
-                                 std::shared_ptr<void> life)
+RedisConnection::RedisConnection(boost::asio::ip::tcp::socket socket, InputPoller& poller,
+                                 RedisAccess& access, std::uint64_t id,
+                                 std::function<void()> on_end, std::shared_ptr<void> life)
     : life_(std::move(life)),
       socket_(std::move(socket)),
       descriptor_(socket_.native_handle()),
+      poller_(poller),
       access_(access),
       id_(id),
       memory_(*access.memory),
@@ -194,11 +195,12 @@ void RedisConnection::listen() {
   if (is_ended_ || is_listening_ || has_sent_all_ || (!wants_input_ && writing_.empty())) return;
   if (is_far_ahead()) return;
   is_listening_ = true;
-  socket_.async_wait(boost::asio::socket_base::wait_read,
-                     [me = shared_from_this()](const boost::system::error_code& error) {
-                       me->is_listening_ = false;
-                       error ? me->end() : me->read();
-                     });
+  poller_.wait(socket_, shared_from_this());
+}
+
+void RedisConnection::on_readable(const boost::system::error_code& error) {
+  is_listening_ = false;
+  error ? end() : read();
 }
 
 // Then the budget is exceeded, and ends the client unless it reads its answers.

@@ -24,21 +24,24 @@
 #include "node/api/resp/client.h"
 #include "node/api/resp/commands/dispatcher.h"
 #include "node/api/resp/diagnostics/sent_commands.h"
+#include "node/api/resp/input_poller.h"
 #include "node/api/resp/pubsub/mailbox.h"
 #include "node/api/resp/resp.h"
 #include "node/runtime/tls/handshake.h"
 
 namespace kv {
 
-class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
+class RedisConnection final : public InputPoller::Reader,
+                              public std::enable_shared_from_this<RedisConnection> {
  public:
   // `on_end` is called once, last. `life` dies with the object, after everything that needs the socket's context: shards may hold on to a
   // connection for a moment after they have answered.
-  RedisConnection(boost::asio::ip::tcp::socket socket, RedisAccess& access, std::uint64_t id,
-                  std::function<void()> on_end, std::shared_ptr<void> life);
+  RedisConnection(boost::asio::ip::tcp::socket socket, InputPoller& poller, RedisAccess& access,
+                  std::uint64_t id, std::function<void()> on_end, std::shared_ptr<void> life);
 
   void start(tls::Setup* setup);
   void close();  // from any thread
+  void on_readable(const boost::system::error_code& error) override;
 
  private:
   using Args = redis::Args;
@@ -72,6 +75,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   const std::shared_ptr<void> life_;  // first, to go last
   boost::asio::ip::tcp::socket socket_;
   const int descriptor_;  // of the socket, for other threads
+  InputPoller& poller_;
   RedisAccess& access_;
   const std::uint64_t id_;
   MemoryAccount memory_;

@@ -1,6 +1,7 @@
 #include "node/api/resp/server.h"
 
 #include <algorithm>
+#include <boost/asio/dispatch.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -43,6 +44,7 @@ struct EventLoop {
   boost::asio::io_context io;
   const boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
       io.get_executor()};
+  InputPoller poller;
 };
 
 // The connections that are still there, whoever holds on to them.
@@ -74,9 +76,7 @@ struct RedisServer::Impl {
   Impl(const Shards& shards, const Ring& ring, const Buckets& buckets, PubSub& pubsub)
       : access{{shards, ring, buckets}, pubsub} {}
 
-  boost::asio::io_context& loop(std::size_t thread) {
-    return thread == 0 ? io : other_loops[thread - 1].io;
-  }
+  EventLoop& loop(std::size_t thread) { return thread == 0 ? first_loop : other_loops[thread - 1]; }
   void serve(std::size_t thread);
   void accept();
   void start_own_requests();
@@ -121,18 +121,20 @@ struct RedisServer::Impl {
 void RedisServer::Impl::serve(std::size_t thread) {
   constexpr int kMostAtOnce = 256;
   name_this_thread(absl::StrCat("redis-", thread));
-  boost::asio::io_context& own = loop(thread);
+  boost::asio::io_context& own = loop(thread).io;
+  InputPoller& poller = loop(thread).poller;
   // With several shards, a script must not hold up this thread's clients of the other ones.
   const auto length = other_loops.empty() ? Shard::Turn::Length::kAny : Shard::Turn::Length::kBrief;
-  for (bool is_open = true; is_open;) {
+  while (!own.stopped()) {
     const Shard::Turn turn(length);
-    is_open = own.run_one() > 0;
+    if (!poller.has_waits()) own.run_one();
     for (int i = 0; i < kMostAtOnce && own.poll_one() > 0;) ++i;
+    poller.check();
   }
 }
 
 void RedisServer::Impl::accept() {
-  acceptor.async_accept(loop(next_id % options.threads),
+  acceptor.async_accept(loop(next_id % options.threads).io,
                         [this](const boost::system::error_code& error, tcp::socket socket) {
                           if (!acceptor.is_open()) return;
                           if (!error) {
@@ -167,13 +169,14 @@ void RedisServer::Impl::handle_accepted(tcp::socket socket) {
     const MutexLock lock(mutex);
     open.erase(id);
   };
-  const auto connection =
-      std::make_shared<RedisConnection>(std::move(socket), access, id, on_end, begin_life(lives));
+  EventLoop& its_loop = loop(id % options.threads);  // accept() chose it for the socket.
+  const auto connection = std::make_shared<RedisConnection>(std::move(socket), its_loop.poller,
+                                                            access, id, on_end, begin_life(lives));
   {
     const MutexLock lock(mutex);
     open.emplace(id, connection);
   }
-  connection->start(options.tls);
+  boost::asio::dispatch(its_loop.io, [this, connection] { connection->start(options.tls); });
 }
 
 void RedisServer::Impl::charge_to(MemoryBudget& memory) {
@@ -354,7 +357,7 @@ void RedisServer::stop() {
     while (lives.count > 0) lives.ended.wait(lock.native());
   }
   // Only the timers of clients that have gone are left.
-  for (std::size_t i = 0; i < impl_->threads.size(); ++i) impl_->loop(i).stop();
+  for (std::size_t i = 0; i < impl_->threads.size(); ++i) impl_->loop(i).io.stop();
   for (std::thread& thread : impl_->threads) thread.join();
   impl_->threads.clear();
 }

@@ -71,11 +71,12 @@ Wanted PubSub::listens_to() const {
 bool PubSub::is_unsure_of_listeners() const { return monotonic_now().us < unsure_until_us_; }
 
 Wanted PubSub::wants_key_events() const {
-  const std::int64_t now_us = monotonic_now().us;
-  if (now_us < unsure_until_us_) return Wanted::kEverything;
+  // Every command asks this, so the clock is read only where somebody may have listened.
+  const auto is_future = [](std::int64_t us) { return us != 0 && monotonic_now().us < us; };
+  if (is_future(unsure_until_us_)) return Wanted::kEverything;
   const Wanted here = listens_to();
   for (const Wanted what : {Wanted::kEverything, Wanted::kEnds})
-    if (here == what || now_us < others_listen_until_us_.at(what)) return what;
+    if (here == what || is_future(others_listen_until_us_.at(what))) return what;
   return Wanted::kNothing;
 }
 
