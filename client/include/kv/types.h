@@ -546,7 +546,7 @@ struct Conflict {
   std::vector<std::string> path{};     // in a map: the fields that lead to the register
   std::uint64_t hlc = 0;               // 48 bits of milliseconds, 16 of a counter
   bool marker = false;                 // a delete
-  std::optional<std::string> value{};  // where it was asked for by its dot, and has been kept
+  std::optional<std::string> value{};  // if it was kept, and is short or was asked for by its dot
   std::uint64_t value_bytes = 0;
   bool value_kept = false;      // false: a delete, or it was too large
   std::int64_t expires_ms = 0;  // since 1970-01-01 UTC; 0: never

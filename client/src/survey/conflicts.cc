@@ -24,6 +24,8 @@ Conflict to_conflict(const v1::ConflictsResponse::Conflict& message) {
                     .winner = {message.winner().actor(), message.winner().counter()},
                     .winner_hlc = message.winner_hlc(),
                     .noted_ms = message.noted_ms()};
+  if (message.value_kept() && message.value().size() == message.value_bytes())
+    conflict.value = message.value();
   return conflict;
 }
 
@@ -75,9 +77,7 @@ Result<ConflictList> Client::conflicts(const ConflictOptions& options) {
     if (!answer.response.has_value()) continue;
     more |= answer.response->more();
     for (const auto& message : answer.response->conflicts()) {
-      Conflict one = to_conflict(message);
-      if (options.dot.has_value() && message.value_kept()) one.value = message.value();
-      unite(all, std::move(one), answer.response->id());
+      unite(all, to_conflict(message), answer.response->id());
     }
   }
   ConflictList list = list_of(std::move(all), options.limit);

@@ -139,7 +139,7 @@ TEST_F(InspectionTest, WhatWasLostUnseenIsToldByBucketByKeyAndWithItsValueByDot)
   of_key.set_bucket("default");
   of_key.set_key("k");
   ASSERT_EQ(ask_for(of_key).conflicts_size(), 1);
-  EXPECT_EQ(ask_for(of_key).conflicts(0).value(), "");
+  EXPECT_EQ(ask_for(of_key).conflicts(0).value(), "unseen");
   of_key.set_bucket("another");
   EXPECT_EQ(ask_for(of_key).conflicts_size(), 0);
 

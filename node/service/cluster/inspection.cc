@@ -51,7 +51,9 @@ v1::ConflictsResponse::Conflict told(const NotedConflict& noted, bool with_value
   }
   out.set_hlc(lost.hlc.bits);
   out.set_marker(!lost.value.has_value() && conflict.left_out == 0);
-  if (with_value && lost.value.has_value()) out.set_value(*lost.value);
+  constexpr std::size_t kListedValueBytes = 64;
+  if (lost.value.has_value() && (with_value || lost.value->size() <= kListedValueBytes))
+    out.set_value(*lost.value);
   out.set_value_bytes(lost.value.has_value() ? lost.value->size() : conflict.left_out);
   out.set_value_kept(lost.value.has_value());
   out.set_expires_ms(std::max(lost.expires, lost.until).ms);

@@ -41,8 +41,11 @@ std::string conflict_name(const Options& options, const Conflict& conflict) {
   return absl::StrJoin(parts, "/");
 }
 
-std::string what_of(const Conflict& conflict) {
+std::string what_of(const Options& options, const Conflict& conflict) {
+  constexpr std::size_t kShownBytes = 64;
   if (conflict.marker) return "a delete";
+  if (conflict.value.has_value() && conflict.value->size() <= kShownBytes)
+    return absl::StrCat("\"", shown(*conflict.value, options.base64), "\"");
   return absl::StrCat("a value of ", conflict.value_bytes, " bytes",
                       conflict.value_kept ? "" : ", not kept");
 }
@@ -64,11 +67,11 @@ ExitCode list(const client::ConflictOptions& which, const Options& options, clie
     if (options.output == OutputFormat::kJson)
       console.out << to_line(conflict_json(options, conflict));
     else if (options.output == OutputFormat::kTable)
-      table.add({dot, conflict.bucket, conflict_name(options, conflict), what_of(conflict), winner,
-                 joined(conflict.nodes)});
+      table.add({dot, conflict.bucket, conflict_name(options, conflict), what_of(options, conflict),
+                 winner, joined(conflict.nodes)});
     else
-      console.out << dot << "\t" << conflict_name(options, conflict) << "\t" << what_of(conflict)
-                  << "\t" << winner << "\n";
+      console.out << dot << "\t" << conflict_name(options, conflict) << "\t"
+                  << what_of(options, conflict) << "\t" << winner << "\n";
   }
   if (options.output == OutputFormat::kTable) console.out << table.take();
   tell_unreachable(*found, console);
@@ -91,7 +94,8 @@ ExitCode show(const Options& options, const Conflict& conflict, Console& console
     return finish_output(kOk, options.output, console);
   }
   console.err << conflict_name(options, conflict) << " in bucket " << conflict.bucket << ": "
-              << what_of(conflict) << ", lost to " << client::format_dot(conflict.winner) << "\n";
+              << what_of(options, conflict) << ", lost to " << client::format_dot(conflict.winner)
+              << "\n";
   if (conflict.value.has_value()) {
     console.out << (options.base64 ? client::encode_base64(*conflict.value) : *conflict.value);
     if (console.out_is_terminal) console.out << "\n";
@@ -155,7 +159,7 @@ ExitCode restore(const Options& options, client::Client& client, const Conflict&
     json["replaced"] = names;
     console.out << to_line(json);
   } else {
-    console.err << write_line(*result) << "restored " << what_of(conflict) << " of "
+    console.err << write_line(*result) << "restored " << what_of(options, conflict) << " of "
                 << conflict_name(options, conflict)
                 << (names.empty() ? "" : ", in the place of " + joined(names)) << "\n";
   }
@@ -167,7 +171,7 @@ class Conflicts : public ClientCommand {
   void declare(Flags& flags) override {
     const Choices<std::string> actions = {
         {"list", "list"}, {"ls", "list"}, {"show", "show"}, {"restore", "restore"}};
-    flags.choice("ACTION", action_, actions, "What to do").required();
+    flags.choice("ACTION", action_, actions, "What to do [list]");
     flags.text("WHAT", "", subject_,
                "For list: a KEY; for show and restore: the DOT that was lost");
     flags.number("--limit", limit_, 0, 1'000'000, "At most this many; 0: all [0]");
@@ -208,7 +212,7 @@ class Conflicts : public ClientCommand {
   }
 
  private:
-  std::string action_;
+  std::string action_ = "list";
   std::string subject_;
   client::Dot dot_;
   std::uint64_t limit_ = 0;
@@ -231,7 +235,8 @@ overtake each other, the list may contain a write that the winner had in fact
 seen through another node.
 
 list prints a line for each: dot, key, what was lost, and the dot of the winner,
-with tabs between them.
+with tabs between them. A value of up to 64 bytes is shown in quotes, and a
+longer one by its size.
 
 show DOT prints the value exactly as it was put.
 
@@ -242,11 +247,12 @@ recorded this loss, the value was not kept, or its TTL has ended. The entry
 stays in the list.
 
 With -o json: dot, bucket, key, path[] (in a map), hlc, marker or value_bytes and
-value_kept, value (show), expires_ms, winner, winner_hlc, noted_ms, nodes[];
+value_kept, value (in list, if it is short), expires_ms, winner, winner_hlc,
+noted_ms, nodes[];
 restore: key, restored, replaced[], dot, token, acks, coordinator.
 
 Examples
-  kv conflicts list
+  kv conflicts
   kv conflicts list user:1 -o json
   kv conflicts show 00c0ffee00c0ffee:17
   kv conflicts restore 00c0ffee00c0ffee:17

@@ -57,19 +57,29 @@ TEST_F(ConflictsCommand, ListUnitesWhatAllNodesHaveNotedByTheDotThatLost) {
   const CliResult result = run({"conflicts", "list"});
   EXPECT_EQ(result.code, 0) << result.err;
   EXPECT_EQ(result.out,
-            "000000000000000a:2\tj\ta value of 6 bytes\t000000000000000b:2\n"
-            "000000000000000a:1\tk\ta value of 6 bytes\t000000000000000b:9\n");
+            "000000000000000a:2\tj\t\"lost j\"\t000000000000000b:2\n"
+            "000000000000000a:1\tk\t\"lost k\"\t000000000000000b:9\n");
   EXPECT_EQ(a_.last_conflicts().bucket(), "default");
   EXPECT_EQ(run({"conflicts", "ls", "-o", "table"}).out,
-            "DOT                 BUCKET   KEY  LOST                WINNER              NOTED BY\n"
-            "000000000000000a:2  default  j    a value of 6 bytes  000000000000000b:2  n1\n"
-            "000000000000000a:1  default  k    a value of 6 bytes  000000000000000b:9  n1, n2\n");
+            "DOT                 BUCKET   KEY  LOST      WINNER              NOTED BY\n"
+            "000000000000000a:2  default  j    \"lost j\"  000000000000000b:2  n1\n"
+            "000000000000000a:1  default  k    \"lost k\"  000000000000000b:9  n1, n2\n");
   const CliResult json = run({"conflicts", "list", "--limit", "1", "-o", "json"});
   EXPECT_EQ(json.out,
             "{\"dot\":\"000000000000000a:2\",\"bucket\":\"default\",\"key\":\"j\",\"hlc\":102,"
-            "\"value_bytes\":6,\"value_kept\":true,\"winner\":\"000000000000000b:2\","
+            "\"value_bytes\":6,\"value_kept\":true,\"value\":\"lost "
+            "j\",\"winner\":\"000000000000000b:2\","
             "\"winner_hlc\":202,\"noted_ms\":3000,\"nodes\":[\"n1\"]}\n");
   EXPECT_EQ(json.err, "kv: there are more; narrow it to a bucket or a key\n");
+}
+
+TEST_F(ConflictsCommand, ListIsTheDefaultAndGivesTheSizeOfAValueThatWasNotSent) {
+  auto unsent = conflict(3, "k", 1, 1);
+  unsent.clear_value();
+  note(a_, "n1", {unsent});
+  note(b_, "n2", {});
+  EXPECT_EQ(run({"conflicts"}).out,
+            "000000000000000a:3\tk\ta value of 6 bytes\t000000000000000b:1\n");
 }
 
 TEST_F(ConflictsCommand, ListAsksForABucketAKeyOrEverything) {
@@ -96,7 +106,7 @@ TEST_F(ConflictsCommand, ShowPrintsTheValueAsItWasPut) {
   const CliResult result = run({"conflicts", "show", "000000000000000a:1"});
   EXPECT_EQ(result.code, 0);
   EXPECT_EQ(result.out, "lost k");
-  EXPECT_EQ(result.err, "k in bucket default: a value of 6 bytes, lost to 000000000000000b:9\n");
+  EXPECT_EQ(result.err, "k in bucket default: \"lost k\", lost to 000000000000000b:9\n");
   EXPECT_EQ(run({"conflicts", "show", "000000000000000a:1", "-o", "json"}).json()["value"],
             "lost k");
   const CliResult none = run({"conflicts", "show", "000000000000000a:7"});
@@ -109,7 +119,7 @@ TEST_F(ConflictsCommand, RestorePutsItInThePlaceOfWhatIsThereIfThatIsStillCurren
   const CliResult result = run({"conflicts", "restore", "000000000000000a:1"});
   EXPECT_EQ(result.code, 0) << result.err;
   EXPECT_EQ(store_->value("k"), "lost k");
-  EXPECT_NE(result.err.find("restored a value of 6 bytes of k"), std::string::npos) << result.err;
+  EXPECT_NE(result.err.find("restored \"lost k\" of k"), std::string::npos) << result.err;
   EXPECT_FALSE(a_.last_put().token().empty());
   EXPECT_EQ(a_.last_put().condition(), v1::IF_CURRENT);
   const auto json = run({"conflicts", "restore", "000000000000000a:1", "-o", "json"}).json();
