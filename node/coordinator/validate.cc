@@ -126,10 +126,10 @@ absl::Status check_ttl(std::uint64_t ttl_ms, PolicyKind kind) {
     return absl::InvalidArgumentError(
         absl::StrCat("TTL of ", ttl_ms, " ms; the limit is ", kMaxTtlMs));
   if (ttl_ms > 0 && !policy(kind).values_expire())
-    return absl::InvalidArgumentError(
-        absl::StrCat("a TTL in a bucket of policy ", std::string(policy(kind).name()),
-                     ", where a write sums up others; ",
-                     enumerated(policies_that(&PolicyEntry::values_expire)), " take one"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "a TTL is not allowed in a bucket of policy ", std::string(policy(kind).name()),
+        ", because each value combines several writes. The policies ",
+        enumerated(policies_that(&PolicyEntry::values_expire)), " allow one"));
   return absl::OkStatus();
 }
 
@@ -155,14 +155,6 @@ std::string token_after_write(std::optional<Token> sent, Dot dot, Hlc hlc, bool 
   token.hlc = std::max(token.hlc, hlc);
   token.values = is_delete ? 0 : 1;
   return make_token(token, storage_key);
-}
-
-absl::StatusOr<std::int64_t> checked_timeout_ms(std::int64_t left_ms) {
-  if (left_ms < 0) return kDefaultDeadlineMs;
-  if (left_ms > kMaxDeadlineMs)
-    return absl::InvalidArgumentError(
-        absl::StrCat("deadline in ", left_ms, " ms; the limit is ", kMaxDeadlineMs, " ms"));
-  return left_ms;
 }
 
 }  // namespace kv

@@ -50,7 +50,4 @@ std::string make_token(const Token& token, std::string_view storage_key);
 std::string token_after_write(std::optional<Token> sent, Dot dot, Hlc hlc, bool is_delete,
                               std::string_view storage_key);
 
-// `left_ms`: until the client's deadline, or a negative number if it set none.
-absl::StatusOr<std::int64_t> checked_timeout_ms(std::int64_t left_ms);
-
 }  // namespace kv

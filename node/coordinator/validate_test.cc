@@ -49,13 +49,6 @@ TEST(Validate, Values) {
             "value of 4194305 bytes; the limit is 4194304");
 }
 
-TEST(Validate, Deadlines) {
-  EXPECT_EQ(checked_timeout_ms(-1).value(), kDefaultDeadlineMs);
-  EXPECT_EQ(checked_timeout_ms(0).value(), 0);
-  EXPECT_EQ(checked_timeout_ms(60'000).value(), 60'000);
-  EXPECT_EQ(refusal(checked_timeout_ms(60'001)), "deadline in 60001 ms; the limit is 60000 ms");
-}
-
 TEST(Validate, TokensAreBoundToTheirKey) {
   const std::string key = *checked_key(kBucket, "k");
   const Token token{Clock{{Actor{0xa}, 3}}, Hlc{7}};

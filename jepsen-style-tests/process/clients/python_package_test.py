@@ -59,6 +59,17 @@ class Package(unittest.TestCase):
         version = re.search(r"project\(dunlin VERSION (\S+)", (SOURCE / "CMakeLists.txt").read_text())[1]
         self.assertTrue((self.folder / f"dist/dunlin-{version}.tar.gz").exists(), "pyproject.toml has another version")
 
+    def test_a_generated_client_with_keepalive_stays_connected(self):
+        self.program("""
+            import grpc
+            options = {"grpc.keepalive_time_ms": 1000, "grpc.keepalive_permit_without_calls": 1, "grpc.http2.max_pings_without_data": 0}
+            with grpc.insecure_channel(sys.argv[1], list(options.items())) as channel:
+                grpc.channel_ready_future(channel).result(60)
+                lost = threading.Event()
+                channel.subscribe(lambda state: state == grpc.ChannelConnectivity.READY or lost.set())
+                assert not lost.wait(6), "the node has closed the connection"
+            """)
+
     def test_against_fake_nodes(self):
         run(self.python, "-B", "-m", "unittest", "discover", "--pattern", "*_test.py", cwd=PACKAGE / "test")
 

@@ -94,10 +94,7 @@ std::string_view authorization_of(const grpc::ServerContext& context) {
 std::optional<std::int64_t> time_left_us_of(const grpc::ServerContext& context) {
   if (context.deadline() == std::chrono::system_clock::time_point::max()) return std::nullopt;
   const auto left = context.deadline() - std::chrono::system_clock::now();
-  const std::int64_t left_us = std::chrono::duration_cast<std::chrono::microseconds>(left).count();
-  // gRPC sends three digits of a timeout and rounds up, so the longest arrives a little longer.
-  if (left_us / 1000 > kMaxDeadlineMs + kMaxDeadlineMs / 100) return left_us;
-  return std::clamp<std::int64_t>(left_us, 0, kMaxDeadlineMs * 1000);
+  return std::chrono::duration_cast<std::chrono::microseconds>(left).count();
 }
 
 }  // namespace kv

@@ -238,21 +238,12 @@ TEST(KeyValueService, WithoutADeadlineTwoSecondsAreMeant) {
   EXPECT_LT(taken, std::chrono::seconds(30));
 }
 
-TEST(KeyValueService, ADeadlineBeyondTheLimitIsRefused) {
+TEST(KeyValueService, ADeadlineBeyondTheLimitIsAccepted) {
   ServiceInProcess service;
-  constexpr std::int64_t kTooLongMs = kMaxDeadlineMs + 60'000;
-  expect_invalid(service.put(put_of("k", "v"), kTooLongMs).first, "the limit is 60000 ms");
-  expect_invalid(service.get(get_of("k"), kTooLongMs).first, "deadline in");
-  expect_invalid(service.scan({}, kTooLongMs).first, "deadline in");
-  expect_invalid(service.batch({}, kTooLongMs).first, "deadline in");
-  EXPECT_THAT(service.get(get_of("k")).second.values(), IsEmpty());
-}
-
-// gRPC rounds up what it sends.
-TEST(KeyValueService, TheLongestDeadlineIsTaken) {
-  ServiceInProcess service;
-  EXPECT_TRUE(service.put(put_of("k", "v"), kMaxDeadlineMs).first.ok());
-  EXPECT_TRUE(service.put(put_of("k", "v"), kMaxDeadlineMs + 99).first.ok());
+  constexpr std::int64_t kLongMs = kMaxDeadlineMs + 60'000;
+  EXPECT_TRUE(service.put(put_of("k", "v"), kLongMs).first.ok());
+  EXPECT_THAT(service.get(get_of("k"), kLongMs).second.values(), testing::ElementsAre("v"));
+  EXPECT_TRUE(service.scan({}, kLongMs).first.ok());
 }
 
 TEST(KeyValueService, TooFewReplicasAreNamedAndAnUnspecifiedLevelIsQuorum) {

@@ -4,7 +4,6 @@
 #include <map>
 
 #include "node/base/limits.h"
-#include "node/coordinator/validate.h"
 #include "node/service/auth/permissions.h"
 #include "node/storage/keys.h"
 
@@ -155,11 +154,9 @@ AdmissionRule rule_for(const v1::SetLoginRequest&) {
   return for_admin("set whether authentication is required");
 }
 
-absl::StatusOr<Instant> deadline_of(const ClientCall& call) {
-  const std::optional<std::int64_t> given_us = call.time_left_us();
-  const auto checked_ms = checked_timeout_ms(given_us.has_value() ? *given_us / 1000 : -1);
-  if (!checked_ms.ok()) return checked_ms.status();
-  const std::int64_t left_us = given_us.value_or(*checked_ms * 1000);
+Instant deadline_of(const ClientCall& call) {
+  const std::int64_t left_us = std::clamp<std::int64_t>(
+      call.time_left_us().value_or(kDefaultDeadlineMs * 1000), 0, kMaxDeadlineMs * 1000);
   return after_us(monotonic_now(), left_us - std::min(left_us / 10, kMaxMarginUs));
 }
 

@@ -108,8 +108,8 @@ AdmissionRule rule_for(const v1::RemoveUserRequest& request);
 AdmissionRule rule_for(const v1::SetLoginRequest& request);
 AdmissionRule rule_for(const v1::WhoAmIRequest& request);
 
-// When the answer to a call must be on its way, or why its deadline is rejected.
-absl::StatusOr<Instant> deadline_of(const ClientCall& call);
+// Returns when the answer to a call must be on its way. That is at most kMaxDeadlineMs from now.
+Instant deadline_of(const ClientCall& call);
 
 // False: the call may have ended before its login was checked, or because of that.
 bool was_admitted(const v1::Failure& failure);
@@ -213,21 +213,19 @@ void Admission::run(const Request& request, UnaryCall<Response>& call, const Sta
 template <typename Response, typename Start>
 void Admission::admit(const AdmissionRule& rule, UnaryCall<Response>& call,
                       const Start& start) const {
-  const auto deadline =
-      rule.ignores_deadline ? absl::StatusOr<Instant>(Instant{}) : deadline_of(call);
-  if (!deadline.ok()) return call.finish({}, not_applied(deadline.status()));
+  const Instant deadline = rule.ignores_deadline ? Instant{} : deadline_of(call);
   // One pointer: a std::function holds it without allocating, however often it is copied.
   const auto done = [&call](Response response, const v1::Failure& failure) {
     call.finish(std::move(response), failure);
   };
   const Shard::Turn turn;
-  if (needs_no_check(rule.permission, call)) return start(auth::Caller{}, *deadline, done);
+  if (needs_no_check(rule.permission, call)) return start(auth::Caller{}, deadline, done);
   authorizer_->admit(
       call.origin(), call.authorization(), rule.permission,
-      [start, until = *deadline, done](const auth::Caller& caller, const v1::Failure& failure) {
-        failure.code() == 0 ? start(caller, until, done) : done({}, failure);
+      [start, deadline, done](const auth::Caller& caller, const v1::Failure& failure) {
+        failure.code() == 0 ? start(caller, deadline, done) : done({}, failure);
       },
-      *deadline);
+      deadline);
 }
 
 }  // namespace kv

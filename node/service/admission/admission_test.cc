@@ -57,7 +57,7 @@ TEST(Admission, ChecksAndMetersTheRequestsOfAnyTransport) {
   EXPECT_EQ(put("ada:secret", "a1", 60), StatusCode::kOk);
   EXPECT_EQ(put("ada:secret", "b1", 60), StatusCode::kPermissionDenied);
   EXPECT_EQ(put("ada:wrong", "a1", 60), StatusCode::kUnauthenticated);
-  EXPECT_EQ(put("ada:secret", "a1", 61), StatusCode::kInvalidArgument);
+  EXPECT_EQ(put("ada:secret", std::string(5000, 'a'), 60), StatusCode::kInvalidArgument);
   for (const StatusCode code : {StatusCode::kOk, StatusCode::kPermissionDenied,
                                 StatusCode::kUnauthenticated, StatusCode::kInvalidArgument})
     EXPECT_EQ(meter.ended(RequestKind::kPut, static_cast<int>(code)), 1U) << code;
@@ -66,13 +66,14 @@ TEST(Admission, ChecksAndMetersTheRequestsOfAnyTransport) {
 TEST(Admission, TheDeadlineLeavesTimeForTheAnswer) {
   const auto expect_in_ms = [](std::optional<std::int64_t> left_us, std::int64_t ms) {
     const Instant before = monotonic_now();
-    const Instant deadline = deadline_of(PlainCall("", left_us)).value();
+    const Instant deadline = deadline_of(PlainCall("", left_us));
     EXPECT_GE(deadline.us, after_ms(before, ms).us);
     EXPECT_LE(deadline.us, after_ms(monotonic_now(), ms).us);
   };
   expect_in_ms(100'000, 90);
   expect_in_ms(10'000'000, 9900);
   expect_in_ms(std::nullopt, 1900);
+  expect_in_ms(3'600'000'000, 59'900);
 }
 
 }  // namespace

@@ -23,9 +23,7 @@ ScanStream::ScanStream(const Admission& admission, const Operations& operations,
       looked_at_(left_) {}
 
 void ScanStream::start(const ClientCall& call) {
-  const auto deadline = deadline_of(call);
-  if (!deadline.ok()) return finish_page({}, not_applied(deadline.status()));
-  deadline_ = *deadline;
+  deadline_ = deadline_of(call);
   admission_.begin(call, [this](const v1::Failure& failure) {
     failure.code() == 0 ? find_range() : finish_page({}, failure);
   });

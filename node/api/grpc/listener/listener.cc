@@ -160,6 +160,11 @@ absl::Status Listener::start(const Options& options, const std::vector<GrpcServi
   // Newer versions of gRPC cancel calls once 1,000 wait for a thread. The memory budget bounds them.
   builder.AddChannelArgument("grpc.server.max_pending_requests", 1 << 20);
   builder.AddChannelArgument("grpc.server.max_pending_requests_hard_limit", 1 << 21);
+  // By default gRPC disconnects a client that sends keepalive pings more often than every 5 minutes.
+  constexpr int kMinPingIntervalMs = 500;
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
+                             kMinPingIntervalMs);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   clients_ = charge_clients(options.clients, options.max_message_bytes, builder);
   // Of other nodes, which call often. A client that has mistaken the port must not stay.
   constexpr int kIdleMs = 10'000;

@@ -134,16 +134,13 @@ class MultiplexStreams::Operation final : public UnaryCall<Response> {
   std::optional<std::int64_t> time_left_us() const override {
     const std::int64_t ms =
         request_->timeout_ms() == 0 ? kDefaultDeadlineMs : request_->timeout_ms();
-    if (ms > kMaxDeadlineMs) return ms * 1000;  // Admission rejects it.
     return std::max<std::int64_t>(ms * 1000 - elapsed_us(arrived_, monotonic_now()), 0);
   }
 
   // Calls `start` when the stream knows that the client still wants the write. Otherwise it responds.
   void hold(std::function<void()> start) {
-    const absl::StatusOr<Instant> deadline = deadline_of(*this);
     was_held_ = true;
-    if (!deadline.ok()) return start();  // Admission rejects it.
-    stream_->hold(request_->tag(), *deadline,
+    stream_->hold(request_->tag(), deadline_of(*this),
                   [this, start = std::move(start)](PausedWrites::Verdict verdict) {
                     if (verdict == PausedWrites::Verdict::kStart) return start();
                     const v1::Failure failure = not_applied(

@@ -79,7 +79,7 @@ TEST(Multiplex, RunsAndMetersEveryKindOfOperationAndSurvivesRejections) {
   EXPECT_EQ(client.code_of(""), grpc::INVALID_ARGUMENT);
   EXPECT_EQ(client.code_of("get {key: 'k' level: 9}"), grpc::INVALID_ARGUMENT);
   EXPECT_EQ(client.code_of("get {bucket: 'none' key: 'k'}"), grpc::NOT_FOUND);
-  EXPECT_EQ(client.run("get {key: 'k'}", 60'001).failure().code(), grpc::INVALID_ARGUMENT);
+  EXPECT_TRUE(client.run("get {key: 'k'}", 60'001).has_get());
   EXPECT_TRUE(client.run("put {key: 'k' value: 'v'}").has_write());
   EXPECT_THAT(client.run("get {key: 'k'}").get().values(), testing::ElementsAre("v"));
   EXPECT_TRUE(client.run("delete {key: 'k'}").has_write());
