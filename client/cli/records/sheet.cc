@@ -28,7 +28,18 @@ bool begins_like_date(absl::string_view text) {
   return false;
 }
 
+// Returns true for an integer that a spreadsheet shows and saves unchanged. It would drop leading
+// zeros, and Excel writes 12 digits or more with an exponent.
+bool is_plain_integer(absl::string_view text) {
+  constexpr std::size_t kMaxPlainDigits = 11;
+  if (text == "0") return true;
+  absl::ConsumePrefix(&text, "-");
+  return !text.empty() && text.size() <= kMaxPlainDigits && text.front() != '0' &&
+         text.find_first_not_of("0123456789") == absl::string_view::npos;
+}
+
 bool needs_guard(absl::string_view text) {
+  if (is_plain_integer(text)) return false;
   if (text.empty() || absl::StrContains("{[\\_", text.front())) return false;
   const auto first = static_cast<unsigned char>(text.front());
   const bool has_digit = text.find_first_of("0123456789") != absl::string_view::npos;

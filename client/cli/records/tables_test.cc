@@ -242,6 +242,13 @@ TEST(Tables, ASheetGetsTextAsText) {
   EXPECT_EQ(cell(std::string("a\xff\0", 3)), "a\\xff\\x00");
 }
 
+TEST(Tables, ASheetGetsShortIntegersAsNumbers) {
+  for (const std::string text : {"0", "1", "-42", "99999999999"})
+    EXPECT_EQ(format_sheet_row({"k", text}, false), "k," + text);
+  for (const std::string text : {"-", "-0", "01", "--1", "1-1", "1.0", "1 ", "100000000000"})
+    EXPECT_EQ(format_sheet_row({"k", text}, false), "k,\"=\"\"" + text + "\"\"\"");
+}
+
 TEST(Tables, WhatIsWrittenForASheetComesBack) {
   const std::vector<std::string> pieces = {"0",  "=",      "\"",       "\\", "\n",
                                            "\r", "\t",     ",",        ";",  " ",

@@ -92,9 +92,9 @@ map, and what the keys of Redis clients hold. A value that expires has the time
 of its end with it, in JSON lines only. docs/import.md shows how to edit an
 export.
 
---format csv is for spreadsheets. Text that they would turn into a number, a
-date or a formula is written as ="00742", which they show as 00742. kv import
-reads that back, but not bytes that are not text.
+--format csv is for spreadsheets. Text that they would change or execute is
+written as ="00742", which they show as 00742. Plain integers of up to 11 digits
+stay numbers. kv import reads both back, but not bytes that are not text.
 
 --all prints a backup: the definitions of all buckets, their records, and the
 users with the hashes of their passwords (see kv user restore). The last line
