@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "client/cli/command_line.h"
+#include "client/cli/commands/advice.h"
 #include "client/cli/commands/io/output.h"
 #include "client/cli/commands/suggestions.h"
 
@@ -60,10 +61,10 @@ std::string unexpected(const CommandLine& line, const std::vector<std::string>& 
   const CLI::Option* value =
       command == "put" ? commands.front()->get_option_no_throw("VALUE") : nullptr;
   const std::string put = value == nullptr || value->empty() ? "" : value->results().front();
-  if (absl::StartsWith(words.front(), "#") || put == "#")
-    return absl::StrCat(text,
-                        "; your shell takes no comments here. In zsh, setopt "
-                        "interactive_comments changes that");
+  if (absl::StartsWith(words.front(), "#") || put == "#") return absl::StrCat(text, kCommentAdvice);
+  if (command == "get" && absl::StartsWith(words.front(), "--prefix"))
+    return absl::StrCat(
+        text, "; kv scan --prefix PREFIX prints the keys with a prefix, and their values");
   if (command == "lock")
     return absl::StrCat(text, "; the command comes after --: kv lock NAME -- COMMAND");
   if (is_address_flag(words.front()))
@@ -98,8 +99,11 @@ ExitCode end_of_parsing(CommandLine& line, const CLI::ParseError& error, bool js
     return finish_output(kOk, OutputFormat::kRaw, console);
   }
   std::string why = error.what();
-  if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::ExtrasError))
-    why = unexpected(line, line.app().remaining(true));
+  // For "kv get --prefix=a", CLI11 reports only the missing key.
+  if (const std::vector<std::string> extras = line.app().remaining(true);
+      error.get_exit_code() == static_cast<int>(CLI::ExitCodes::ExtrasError) ||
+      (!extras.empty() && absl::StartsWith(extras.front(), "--prefix")))
+    why = unexpected(line, extras);
   // Words that are no command are only noticed to lack one.
   const std::vector<std::string> words = line.app().remaining();
   if (line.app().get_subcommands().empty() && !words.empty()) why = no_command(line, words);

@@ -8,6 +8,10 @@
 
 namespace kv::cli {
 
+// Ends a message about an argument that begins with "#".
+inline constexpr const char* kCommentAdvice =
+    "; your shell takes no comments here. In zsh, setopt interactive_comments changes that";
+
 // After "no node could be reached".
 void advise_unreachable(const Options& options, Console& console);
 

@@ -142,7 +142,7 @@ TEST(ExitCodes, EveryMistakeOnTheCommandLineIsTwo) {
       {{"scan", "--limit", "many"}, "many"},
       {{"import", "/no/such/file"}, "/no/such/file"},
       {{"import", "-", "--batch", "1001"}, "1000"},
-      {{"get", "k", "v"}, "unexpected: v"}};
+      {{"ttl", "k", "v"}, "unexpected: v"}};
   for (const auto& [arguments, text] : mistakes) {
     const Result result = Kv(address)(arguments);
     EXPECT_EQ(result.code, 2) << "kv " << testing::PrintToString(arguments) << ": " << result;

@@ -31,7 +31,7 @@ std::vector<client::NodeReport::Peer> shown_peers(const client::NodeReport& repo
   return shown;
 }
 
-// "n2 ok; n3 unreachable, owed 5,003 dots for 12.4 s". Of many peers, those that are well are only counted.
+// "n2 ok; n3 unreachable, lags by 5,003 writes for 12.4 s". Of many peers, those that are well are only counted.
 std::string peers_text(const std::vector<client::NodeReport::Peer>& peers) {
   constexpr std::size_t kFew = 10;
   std::vector<std::string> texts;
@@ -46,7 +46,8 @@ std::string peers_text(const std::vector<client::NodeReport::Peer>& peers) {
     }
     std::string text = absl::StrCat(peer.id, peer.alive ? " ok" : " unreachable");
     if (peer.debt_dots > 0) {
-      absl::StrAppend(&text, ", lags by ", with_commas(peer.debt_dots), " dots for ",
+      absl::StrAppend(&text, ", lags by ", with_commas(peer.debt_dots),
+                      peer.debt_dots == 1 ? " write for " : " writes for ",
                       human_duration(std::chrono::milliseconds(peer.debt_age_ms)));
     }
     if (peer.transfers_owed > 0)

@@ -1,9 +1,16 @@
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
+
+#include <algorithm>
+
 #include "client/cli/commands/advice.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/io/output.h"
 #include "client/cli/commands/io/session_file.h"
+#include "client/cli/commands/keys/scan_printer.h"
 #include "client/cli/text/human.h"
 #include "kv/codec.h"
+#include "kv/limits.h"
 
 namespace kv::cli {
 namespace {
@@ -11,36 +18,85 @@ namespace {
 class Get : public ClientCommand {
  public:
   void declare(Flags& flags) override {
-    flags.key(key_);
+    flags.list("KEY", keys_, "1 byte to 4 KiB each").required();
+    default_given_ =
+        flags.bytes("--default", "VALUE", default_, "Print this for a key that has no value");
     flags.on("--token-only", token_only_, "Print the causal token instead of the value");
     flags.session(session_file_);
-    flags.base64("The key is given, and the value printed, as base64");
+    flags.base64("Keys and values are given and printed as base64");
+  }
+
+  absl::Status check(const Options& options) override {
+    const auto comment = std::find(keys_.begin() + 1, keys_.end(), "#");
+    if (comment != keys_.end() && !options.base64 &&
+        std::ranges::count(options.arguments, "--") == 0)
+      return absl::InvalidArgumentError(
+          absl::StrCat("unexpected: ", absl::StrJoin(comment, keys_.end(), " "), kCommentAdvice));
+    if (token_only_ && (keys_.size() > 1 || default_given_.given()))
+      return absl::InvalidArgumentError("--token-only takes one KEY, and no --default");
+    absl::Status status;
+    for (const std::string& key : keys_) status.Update(client::check_key(key));
+    return status;
   }
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     SessionFile session(session_file_);
     if (absl::Status loaded = session.load(); !loaded.ok())
       return report_usage(loaded, options.output, console);
-    const client::Result<client::GetResult> result =
-        client.get(key_, read_options(options, session.session()));
+    const client::ReadOptions reading = read_options(options, session.session());
+    if (keys_.size() > 1)
+      return session.save(get_several(options, reading, client, console), options, console);
+    const client::Result<client::GetResult> result = read(keys_.front(), reading, client);
     if (!result.ok()) return report(result.failure(), false, options.output, console);
     const ExitCode code = finish_output(print(options, *result, console), options.output, console);
     return session.save(code, options, console);
   }
 
  private:
+  client::Result<client::GetResult> read(const std::string& key, const client::ReadOptions& reading,
+                                         client::Client& client) const {
+    client::Result<client::GetResult> result = client.get(key, reading);
+    if (result.ok() && result->values.empty() && default_given_.given())
+      result->values.push_back(default_);
+    return result;
+  }
+
+  // Uses single gets, because a batch takes no session and limits the size of its values.
+  ExitCode get_several(const Options& options, const client::ReadOptions& reading,
+                       client::Client& client, Console& console) const {
+    ScanPrinter printer(options, console);
+    ExitCode code = kOk;
+    for (const std::string& key : keys_) {
+      const client::Result<client::GetResult> result = read(key, reading, client);
+      if (!result.ok()) {
+        code = report(result.failure(), false, options.output, console);
+        break;
+      }
+      if (result->values.empty()) code = kNotFound;
+      if (options.output == OutputFormat::kJson)
+        console.out << to_line(get_json(key, *result, options.base64));
+      else if (result->values.empty())
+        console.err << "kv: not found: " << shown(key, options.base64) << "\n";
+      else
+        printer.print({.key = key, .values = result->values});
+      if (!console.out.good()) break;
+    }
+    printer.finish();
+    return finish_output(code, options.output, console);
+  }
+
   ExitCode print(const Options& options, const client::GetResult& result, Console& console) const {
     if (token_only_) return print_token(options, result, console);
     if (options.output == OutputFormat::kRaw) return print_value(options, result, console);
     if (options.output == OutputFormat::kJson) {
-      console.out << to_line(get_json(key_, result, options.base64));
+      console.out << to_line(get_json(keys_.front(), result, options.base64));
       return result.values.empty() ? kNotFound : kOk;
     }
     if (result.values.empty()) return not_found(options, console);
     Table table({"KEY", "REPLICAS", "AGREED", "VALUE"});
     for (const std::string& value : result.values)
-      table.add({shown(key_, options.base64), joined(result.replicas), result.agreed ? "yes" : "no",
-                 shown(value, options.base64)});
+      table.add({shown(keys_.front(), options.base64), joined(result.replicas),
+                 result.agreed ? "yes" : "no", shown(value, options.base64)});
     console.out << table.take();
     return kOk;
   }
@@ -50,7 +106,7 @@ class Get : public ClientCommand {
     const std::string token = client::encode_token(result.token);
     if (options.output == OutputFormat::kJson) {
       Json json;
-      add_bytes(json, "key", key_, options.base64);
+      add_bytes(json, "key", keys_.front(), options.base64);
       json["token"] = token;
       console.out << to_line(json);
     } else {
@@ -77,11 +133,14 @@ class Get : public ClientCommand {
   }
 
   ExitCode not_found(const Options& options, Console& console) const {
-    console.err << "kv: not found" << (options.base64 ? "" : pattern_advice(key_, "scan")) << "\n";
+    console.err << "kv: not found" << (options.base64 ? "" : pattern_advice(keys_.front(), "scan"))
+                << "\n";
     return kNotFound;
   }
 
-  std::string key_;
+  std::vector<std::string> keys_;
+  std::string default_;
+  Flag default_given_;
   std::string session_file_;
   bool token_only_ = false;
 };
@@ -93,9 +152,14 @@ CommandEntry get_command() {
 Prints the value exactly as stored. Exit code 1: the key has no value; 7: it has
 several, which -o json shows.
 
-With -o json: key, values, token, replicas, agreed. "agreed" is false when the
-replicas asked did not hold the same versions; the value is then the newest. If
-a value is not UTF-8, "values_base64" replaces "values".
+Several keys are read one after another, and printed as by kv scan. Those without
+a value are named on standard error, and the exit code is then 1. With --default,
+they count as having that value.
+
+With -o json, each key has an object: key, values, token, replicas, agreed.
+"agreed" is false when the replicas asked did not hold the same versions; the
+value is then the newest. If a value is not UTF-8, "values_base64" replaces
+"values".
 
 For a strict key it is the latest value, and "fence" is the fencing token of its
 write, as a string. --level one also works without a majority, and may show any
@@ -114,11 +178,13 @@ rejected at once: remove FILE to begin a new session.
 
 Examples
   kv get photo > photo.jpg
+  kv get user:1 user:2
+  kv get new-checkout --default off
   kv put user:1 Ada --level one --session s
   kv get user:1 --level one --session s
   kv get user:1 -o json --level all
 )help";
-  return {"get", "Print the value of a key", kHelp, make_command<Get>};
+  return {"get", "Print the values of keys", kHelp, make_command<Get>};
 }
 
 }  // namespace kv::cli

@@ -36,6 +36,39 @@ TEST_F(KeyCommands, PutSaysOkOnStandardError) {
   EXPECT_EQ(node_.store().value("key"), "value");
 }
 
+TEST_F(KeyCommands, GetPrintsSeveralKeysAndNamesTheMissingOnes) {
+  node_.store().write("a", "1", "");
+  node_.store().write("b", "2\n", "");
+  const CliResult all = run({"get", "b", "a"});
+  EXPECT_EQ(all.code, 0);
+  EXPECT_EQ(all.out, "b\t2\\n\na\t1\n");
+  const CliResult some = run({"get", "none", "a"});
+  EXPECT_EQ(some.code, 1);
+  EXPECT_EQ(some.out, "a\t1\n");
+  EXPECT_EQ(some.err, "kv: not found: none\n");
+  EXPECT_EQ(run({"get", "a", "b", "-o", "json"}).out,
+            run({"get", "a", "-o", "json"}).out + run({"get", "b", "-o", "json"}).out);
+  EXPECT_EQ(run({"get", "--", "a", "#"}).err, "kv: not found: #\n");
+  EXPECT_EQ(run({"get", "a", "b", "--token-only"}).code, 2);
+}
+
+TEST_F(KeyCommands, ADefaultStandsInForAMissingValueButNotForAFailure) {
+  node_.store().write("a", "1", "");
+  const CliResult missing = run({"get", "none", "--default", "off"});
+  EXPECT_EQ(missing.code, 0);
+  EXPECT_EQ(missing.out, "off");
+  EXPECT_EQ(run({"get", "a", "none", "--default", ""}).out, "a\t1\nnone\t\n");
+  answer(packed(failure(grpc::StatusCode::NOT_FOUND, "there is no such bucket")));
+  const CliResult failed = run({"get", "none", "--default", "off"});
+  EXPECT_NE(failed.code, 0);
+  EXPECT_EQ(failed.out, "");
+}
+
+TEST_F(KeyCommands, GetWithAPrefixPointsToScan) {
+  EXPECT_NE(run({"get", "--prefix", "a"}).err.find("kv scan --prefix"), std::string::npos);
+  EXPECT_NE(run({"get", "--prefix=a"}).err.find("kv scan --prefix"), std::string::npos);
+}
+
 TEST_F(KeyCommands, ConditionsGoWithTheWrite) {
   EXPECT_EQ(run({"put", "key", "v", "--if-absent"}).code, 0);
   EXPECT_EQ(node_.last_put().condition(), kv::v1::IF_ABSENT);

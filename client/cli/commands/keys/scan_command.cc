@@ -1,69 +1,12 @@
-#include <algorithm>
 #include <limits>
 
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/io/output.h"
 #include "client/cli/commands/keys/keys.h"
-#include "client/cli/records/tsv.h"
-#include "client/cli/text/human.h"
+#include "client/cli/commands/keys/scan_printer.h"
 
 namespace kv::cli {
 namespace {
-
-// Rows of a table that are aligned together.
-constexpr std::size_t kTableBlock = 500;
-
-// The entries of a scan in the format asked for.
-class ScanPrinter {
- public:
-  ScanPrinter(const Options& options, Console& console) : options_(options), console_(console) {}
-
-  // False when standard output takes no more.
-  bool print(const client::ScanEntry& entry) {
-    if (options_.output == OutputFormat::kJson) {
-      console_.out << to_line(scan_json(entry, options_.base64));
-      return console_.out.good();
-    }
-    for (const std::string& value : entry.values) {
-      if (entry.leaf.has_value()) {
-        print_leaf(entry, value);
-      } else if (options_.output == OutputFormat::kRaw) {
-        console_.out << format_tsv({.key = entry.key, .value = value}, options_.base64) << "\n";
-      } else {
-        add_row(shown(entry.key, options_.base64), shown(value, options_.base64));
-      }
-    }
-    return console_.out.good();
-  }
-
-  void finish() {
-    if (options_.output == OutputFormat::kTable) console_.out << table_.take();
-  }
-
- private:
-  // An element, or the path of a field and its value.
-  void print_leaf(const client::ScanEntry& entry, const std::string& value) {
-    const std::string key = shown(entry.key, options_.base64);
-    std::string content = leaf_line(*entry.leaf, options_.base64);
-    if (entry.leaf->element.empty()) content += "\t" + shown(value, options_.base64);
-    if (options_.output == OutputFormat::kRaw) {
-      console_.out << key << "\t" << content << "\n";
-      return;
-    }
-    std::replace(content.begin(), content.end(), '\t', ' ');
-    add_row(key, content);
-  }
-
-  void add_row(const std::string& key, const std::string& value) {
-    table_.add({key, value});
-    if (++rows_ % kTableBlock == 0) console_.out << table_.take();
-  }
-
-  const Options& options_;
-  Console& console_;
-  Table table_{{"KEY", "VALUE"}};
-  std::size_t rows_ = 0;
-};
 
 class Scan : public ClientCommand {
  public:

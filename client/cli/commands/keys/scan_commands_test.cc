@@ -266,7 +266,7 @@ TEST_F(StatusCommand, AsTable) {
   const CliResult status = run({"--endpoints", dead_.address() + "," + node_.address(), "status"});
   EXPECT_EQ(status.code, 0);
   for (const char* text : {"NODE", "1.2.3 (1a2b3c4)", "60,123", "4.0 MiB", "64/64",
-                           "n2 unreachable, lags by 5,003 dots for 12.4 s"}) {
+                           "n2 unreachable, lags by 5,003 writes for 12.4 s"}) {
     EXPECT_NE(status.out.find(text), std::string::npos) << status.out;
   }
   EXPECT_EQ(status.out, run({"--endpoints", node_.address(), "status", "-o", "table"}).out);

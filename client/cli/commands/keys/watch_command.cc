@@ -12,14 +12,12 @@ namespace {
 
 class WatchPrinter {
  public:
-  WatchPrinter(const Options& options, Console& console) : options_(options), console_(console) {}
+  WatchPrinter(const Options& options, Console& console, bool is_cluster_wide)
+      : options_(options), console_(console), is_cluster_wide_(is_cluster_wide) {}
 
   // False when standard output takes no more.
   bool print(const client::WatchUpdate& update) {
-    if (!std::exchange(begun_, true) && update.partitions < update.partitions_total)
-      console_.err
-          << "kv: this node holds " << update.partitions << " of " << update.partitions_total
-          << " partitions, and tells of changes of their keys only; --cluster covers all\n";
+    if (!std::exchange(begun_, true)) explain_scope(update);
     if (options_.output == OutputFormat::kJson) {
       print_json(update);
     } else if (update.event.has_value()) {
@@ -33,6 +31,16 @@ class WatchPrinter {
   const std::string& token() const { return token_; }
 
  private:
+  void explain_scope(const client::WatchUpdate& first) {
+    if (first.partitions < first.partitions_total)
+      console_.err
+          << "kv: this node holds " << first.partitions << " of " << first.partitions_total
+          << " partitions, and tells of changes of their keys only; --cluster covers all\n";
+    else if (!is_cluster_wide_ && console_.err_is_terminal &&
+             options_.output != OutputFormat::kJson)
+      console_.err << "kv: this shows the changes at one node only; --cluster watches all nodes\n";
+  }
+
   // The tokens of a cluster-wide watch are long, and most of its events bring no new one.
   void print_json(const client::WatchUpdate& update) {
     Json json = watch_json(update, options_.base64);
@@ -51,6 +59,7 @@ class WatchPrinter {
 
   const Options& options_;
   Console& console_;
+  const bool is_cluster_wide_;
   bool begun_ = false;
   std::string token_;
 };
@@ -77,7 +86,7 @@ class Watch : public ClientCommand {
     watch_.bucket = options.bucket;
     watch_.timeout = options.timeout;
     if (key_given_.given()) watch_.key = key_;
-    WatchPrinter printer(options, console);
+    WatchPrinter printer(options, console, watch_.cluster);
     const client::Result<std::uint64_t> seen = client.watch(
         watch_, [&](const client::WatchUpdate& update) { return printer.print(update); });
     if (seen.ok()) return finish_output(kOk, options.output, console);

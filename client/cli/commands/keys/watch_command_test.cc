@@ -99,6 +99,12 @@ TEST_F(WatchCommand, SaysThatANodeHoldsOnlySome) {
   EXPECT_EQ(asked().what_case(), v1::WatchRequest::kPrefix);
 }
 
+TEST_F(WatchCommand, TellsAPersonThatItShowsOneNode) {
+  EXPECT_THAT(run({"watch", "a"}).err, testing::Not(HasSubstr("one node only")));
+  err_is_terminal_ = true;
+  EXPECT_THAT(run({"watch", "a"}).err, HasSubstr("one node only; --cluster"));
+}
+
 TEST_F(WatchCommand, TakesOneKeyOrPrefix) {
   EXPECT_EQ(run({"watch"}).code, 2);
   EXPECT_EQ(run({"watch", "a", "--prefix", "b"}).code, 2);
