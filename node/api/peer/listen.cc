@@ -125,6 +125,17 @@ std::string listen_failure(const std::string& host, const boost::system::error_c
   return error.message();
 }
 
+bool move_to_loop(boost::asio::ip::tcp::socket& socket, boost::asio::io_context& io) {
+  boost::system::error_code error;
+  const auto protocol = socket.local_endpoint(error).protocol();
+  boost::asio::ip::tcp::socket moved(io);
+  if (!error) moved.assign(protocol, socket.native_handle(), error);
+  if (error) return false;
+  socket.release(error);
+  socket = std::move(moved);
+  return true;
+}
+
 std::string refused_without_files(int lowest) {
   return absl::StrCat(
       "new clients are rejected, because the process may open no more files, except ", lowest,

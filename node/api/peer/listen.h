@@ -26,6 +26,10 @@ bool move_up(boost::asio::ip::tcp::socket& socket, int lowest);
 // What the log then says of clients.
 std::string refused_without_files(int lowest);
 
+// Gives a socket without pending operations to another event loop. It keeps its descriptor. Returns false
+// if that fails, and the socket then stays where it was.
+bool move_to_loop(boost::asio::ip::tcp::socket& socket, boost::asio::io_context& io);
+
 // `host`: as configured. `error`: of binding to it.
 std::string listen_failure(const std::string& host, const boost::system::error_code& error);
 

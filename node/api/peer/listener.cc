@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <boost/asio/dispatch.hpp>
@@ -12,7 +13,6 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/strand.hpp>
 #include <chrono>
 #include <map>
 #include <optional>
@@ -58,25 +58,29 @@ struct PeerListener::Impl {
       : gate(g),
         setup(s),
         handlers(std::move(h)),
-        reader_count(threads > 1 ? threads : 0),
+        readers(threads > 1 ? threads : 0),
         acceptor(io),
         retry(io) {}
 
   struct Incoming;
 
+  // A thread that serves established connections. If several threads shared a loop, Asio would wake a
+  // second one for each message, to watch the sockets meanwhile.
+  struct Reader {
+    boost::asio::io_context io;
+    boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
+        io.get_executor()};
+    std::thread thread;
+    std::size_t connections = 0;  // Only the listener's thread uses it.
+  };
+
   void accept();
   void handle_accepted(tcp::socket socket);
-  tcp::socket move_to_readers(tcp::socket socket);
 
   PeerGate& gate;
   tls::Setup* const setup;
   const Handlers handlers;
-  // The readers serve established connections, each on a strand. Without readers, `thread` does.
-  const std::size_t reader_count;
-  boost::asio::io_context reader_io;
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> reader_work{
-      reader_io.get_executor()};
-  std::vector<std::thread> readers;
+  std::vector<Reader> readers;  // Without any, `thread` serves the connections.
   // By peer. They keep a message of a replaced connection from following one of its successor.
   std::array<Mutex, kMaxNodes> delivering;
   boost::asio::io_context io;
@@ -171,12 +175,20 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
           is_low ? ::fcntl(socket.native_handle(), F_DUPFD_CLOEXEC, 0) : socket.release();
       return given >= 0 ? listener.handlers.accept_older(given) : send_away();
     }
-    connection = std::make_shared<Connection>(listener.move_to_readers(std::move(socket)), 0,
-                                              std::move(tls_stream));
+    move_to_reader();
+    connection = std::make_shared<Connection>(std::move(socket), 0, std::move(tls_stream));
     listener.open.insert(connection);
     connection->start(
         {[me = shared_from_this()](const std::vector<Frame>& frames) { me->hear(frames); },
          [me = shared_from_this()](const std::string&) { me->end(); }});
+  }
+
+  // Gives the socket to the reader with the fewest connections, if there is any.
+  void move_to_reader() {
+    const auto least = std::ranges::min_element(listener.readers, {}, &Reader::connections);
+    if (least == listener.readers.end() || !move_to_loop(socket, least->io)) return;
+    reader = &*least;
+    ++reader->connections;
   }
 
   void hear(const std::vector<Frame>& frames) {
@@ -262,6 +274,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
     if (peer.has_value()) listener.gate.leave(*peer, this);
     boost::asio::dispatch(listener.io, [me = shared_from_this()] {
       me->stop_waiting();
+      if (me->reader != nullptr) --me->reader->connections;
       me->listener.open.erase(me->connection);
       me->connection.reset();
     });
@@ -273,6 +286,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   tcp::socket socket;  // until it is known what it speaks
   boost::asio::steady_timer timer;
   std::shared_ptr<Connection> connection;
+  Reader* reader = nullptr;  // Null if the listener's thread serves the connection.
   std::optional<NodeIndex> peer;
   std::string name;  // of that peer
   Decompressor decompressor;
@@ -289,19 +303,6 @@ void PeerListener::Impl::handle_accepted(tcp::socket socket) {
     if (const auto oldest = strangers.extract(strangers.begin()).mapped().lock())
       oldest->send_away();
   std::make_shared<Incoming>(*this, std::move(socket), is_low)->start();
-}
-
-// On a failure the result is closed, so that its first read ends the connection.
-tcp::socket PeerListener::Impl::move_to_readers(tcp::socket socket) {
-  if (reader_count == 0) return socket;
-  tcp::socket moved(boost::asio::make_strand(reader_io));
-  boost::system::error_code error;
-  const tcp protocol = socket.local_endpoint(error).protocol();
-  const int descriptor = socket.release(error);
-  if (error) return moved;
-  moved.assign(protocol, descriptor, error);
-  if (error) ::close(descriptor);
-  return moved;
 }
 
 void PeerListener::Impl::accept() {
@@ -333,10 +334,10 @@ absl::Status PeerListener::start(const std::string& address, int lowest_socket) 
     name_this_thread("peer-in");
     impl->io.run();
   });
-  for (std::size_t i = 0; i < impl_->reader_count; ++i)
-    impl_->readers.emplace_back([impl = impl_.get(), i] {
+  for (std::size_t i = 0; i < impl_->readers.size(); ++i)
+    impl_->readers[i].thread = std::thread([impl = impl_.get(), i] {
       name_this_thread(absl::StrCat("peer-in-", i));
-      impl->reader_io.run();
+      impl->readers[i].io.run();
     });
   return absl::OkStatus();
 }
@@ -351,8 +352,10 @@ void PeerListener::stop() {
     boost::asio::post(impl->io, [impl] { impl->io.stop(); });  // after they have ended
   });
   impl_->thread.join();
-  impl_->reader_work.reset();
-  for (std::thread& reader : impl_->readers) reader.join();
+  for (Impl::Reader& reader : impl_->readers) {
+    reader.work.reset();
+    reader.thread.join();
+  }
 }
 
 int PeerListener::port() const { return impl_->acceptor.local_endpoint().port(); }

@@ -32,8 +32,8 @@ class PeerListener {
                                                                               std::size_t) {};
   };
 
-  // `gate` and `setup` outlive it. If `threads` is 1, that thread also executes idle shards, which
-  // saves waking another. Several threads read different peers in parallel, and only queue.
+  // `gate` and `setup` outlive it. Each connection is read by one of `threads` threads, which also
+  // executes idle shards, to save waking another.
   PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup = nullptr,
                std::size_t threads = 1);
   ~PeerListener();  // stops

@@ -1,5 +1,5 @@
 kv_library(kv_redis_server
-           SRCS calls.cc client.cc client_list.cc connection.cc input_poller.cc resp.cc server.cc
+           SRCS calls.cc client.cc client_list.cc connection.cc event_loops.cc input_poller.cc resp.cc server.cc
                 auth/login.cc auth/needs.cc auth/password_file.cc auth/user_commands.cc
                 blocking/blocked_command.cc blocking/client_blocking.cc blocking/wait_commands.cc
                 cluster/cluster_commands.cc cluster/node_questions.cc cluster/primary_finder.cc cluster/sentinel_commands.cc cluster/slot_checks.cc cluster/slot_map.cc cluster/slot_owners.cc
@@ -11,4 +11,4 @@ kv_library(kv_redis_server
                 tracking/client_tracking.cc tracking/tracking.cc tracking/tracking_commands.cc
                 transactions/client_transaction.cc transactions/space_check.cc transactions/transaction_commands.cc transactions/transaction_plan.cc
            DEPS kv_access kv_memory kv_shards kv_service PRIVATE_DEPS kv_rdb kv_redis kv_scripts kv_sha1 kv_peers kv_log kv_asio absl::str_format absl::strings)
-kv_test(redis_server_test SRCS blocking/blocking_test.cc calls_test.cc client_state_test.cc cluster/slot_map_test.cc ends_test.cc input_poller_test.cc database/limits_test.cc memory_test.cc database/new_database_test.cc parts_test.cc auth/password_file_test.cc resp_test.cc auth/rights_test.cc server_test.cc pubsub/subscribers_test.cc time_charges_test.cc transactions/transactions_test.cc DEPS kv_redis_server kv_redis kv_scripts kv_sha1 kv_asio kv_log)
+kv_test(redis_server_test SRCS blocking/blocking_test.cc calls_test.cc client_state_test.cc cluster/slot_map_test.cc ends_test.cc event_loops_test.cc input_poller_test.cc database/limits_test.cc memory_test.cc database/new_database_test.cc parts_test.cc auth/password_file_test.cc resp_test.cc auth/rights_test.cc server_test.cc pubsub/subscribers_test.cc time_charges_test.cc transactions/transactions_test.cc DEPS kv_redis_server kv_redis kv_scripts kv_sha1 kv_asio kv_log)

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/peer/listen.h"
 #include "node/api/resp/diagnostics/command_log.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/table/arguments.h"
@@ -71,13 +72,14 @@ void warn_of_http(RedisAccess& access, const boost::asio::ip::tcp::socket& socke
 
 }  // namespace
 
-RedisConnection::RedisConnection(boost::asio::ip::tcp::socket socket, InputPoller& poller,
+RedisConnection::RedisConnection(boost::asio::ip::tcp::socket socket, EventLoops& loops,
                                  RedisAccess& access, std::uint64_t id,
                                  std::function<void()> on_end, std::shared_ptr<void> life)
     : life_(std::move(life)),
       socket_(std::move(socket)),
       descriptor_(socket_.native_handle()),
-      poller_(poller),
+      loops_(loops),
+      loop_(&loops.initial_for(id)),
       access_(access),
       id_(id),
       memory_(*access.memory),
@@ -130,8 +132,16 @@ void RedisConnection::serve(tls::Begun begun) {
   wait();
 }
 
+void RedisConnection::post(void (*action)(RedisConnection&)) {
+  EventLoop* const loop = loop_;
+  boost::asio::post(loop->io, [me = shared_from_this(), loop, action] {
+    me->loop_ == loop ? action(*me) : me->post(action);
+  });
+}
+
 void RedisConnection::close() {
-  boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->end(); });
+  is_closed_ = true;
+  post([](RedisConnection& me) { me.end(); });
 }
 
 // What a client sends while it waits for an answer stays in the socket, and says nothing of whether it still waits.
@@ -184,23 +194,43 @@ void RedisConnection::wait() {
     ahead_bytes_ -= ahead_.front().size();
     incoming_ += ahead_.front();
     ahead_.pop_front();
-    return boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->resume(); });
+    return post([](RedisConnection& me) { me.resume(); });
   }
   if (has_sent_all_ || (tls_stream_ != nullptr && tls_stream_->is_over())) return end();
   wants_input_ = true;
-  listen();
+  if (!should_move()) return listen();
+  // The callers still use this object, so it moves in a handler of its own, and reads nothing until then.
+  is_listening_ = true;
+  post([](RedisConnection& me) { me.move_to_active_loop(); });
+}
+
+bool RedisConnection::should_move() {
+  constexpr unsigned kWaitsPerMove = 16;  // A short connection is not worth moving.
+  return ++waits_ % kWaitsPerMove == 0 && !is_listening_ && !is_login_timed_ && !was_subscribed_ &&
+         loop_ != &loops_.active_for(id_);
+}
+
+// Asio must have no operation under way on the socket or the timer.
+void RedisConnection::move_to_active_loop() {
+  is_listening_ = false;
+  EventLoop& target = loops_.active_for(id_);
+  if (is_ended_ || !writing_.empty() || &target == loop_ || !move_to_loop(socket_, target.io))
+    return listen();
+  login_timer_ = boost::asio::steady_timer(target.io);
+  loop_ = &target;  // From here on, the other thread may use this object.
+  post([](RedisConnection& me) { me.listen(); });
 }
 
 void RedisConnection::listen() {
   if (is_ended_ || is_listening_ || has_sent_all_ || (!wants_input_ && writing_.empty())) return;
   if (is_far_ahead()) return;
   is_listening_ = true;
-  poller_.wait(socket_, shared_from_this());
+  loop_.load()->poller.wait(socket_, shared_from_this());
 }
 
 void RedisConnection::on_readable(const boost::system::error_code& error) {
   is_listening_ = false;
-  error ? end() : read();
+  error || is_closed_ ? end() : read();
 }
 
 // Then the budget is exceeded, and ends the client unless it reads its answers.
@@ -367,8 +397,8 @@ void RedisConnection::answered(std::size_t command, const RedisReply& reply) {
   if (const std::size_t bytes = answers_[command].size(); bytes >= kChargedAtOnce)
     memory_.add(MemoryKind::kRedisReplies, static_cast<std::ptrdiff_t>(bytes));
   if (--under_way_ > 0) return;
-  boost::asio::post(socket_.get_executor(), [me = shared_from_this()] {
-    if (!me->is_ended_) me->is_to_write() ? me->write() : me->start_some();
+  post([](RedisConnection& me) {
+    if (!me.is_ended_) me.is_to_write() ? me.write() : me.start_some();
   });
 }
 
@@ -399,9 +429,9 @@ void RedisConnection::write() {
 
 void RedisConnection::push(const SharedMessage& message) {
   if (!mailbox_.add(message)) return;
-  boost::asio::post(socket_.get_executor(), [me = shared_from_this()] {
-    me->mailbox_.admit();
-    me->flush();
+  post([](RedisConnection& me) {
+    me.mailbox_.admit();
+    me.flush();
   });
 }
 
@@ -415,7 +445,7 @@ void RedisConnection::flush() {
     } else if (mailbox_.is_empty()) {
       return;
     } else if (sends >= kSendsInTurn) {
-      return boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->flush(); });
+      return post([](RedisConnection& me) { me.flush(); });
     } else {
       mailbox_.take(client_->protocol(), kMessageBytes, writing_);
     }

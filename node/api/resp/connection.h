@@ -6,7 +6,7 @@
 // read nothing until it has sent everything. An idle connection has no buffer; what the others
 // hold is charged to the memory budget. A client that has to log in gets a deadline for it.
 // After the end nothing begins: a command that was under way is finished, and those that came behind it are dropped.
-// Runs on the executor of its socket, one handler at a time.
+// Runs on one event loop at a time, and may move to another between two commands.
 #pragma once
 
 #include <atomic>
@@ -24,7 +24,7 @@
 #include "node/api/resp/client.h"
 #include "node/api/resp/commands/dispatcher.h"
 #include "node/api/resp/diagnostics/sent_commands.h"
-#include "node/api/resp/input_poller.h"
+#include "node/api/resp/event_loops.h"
 #include "node/api/resp/pubsub/mailbox.h"
 #include "node/api/resp/resp.h"
 #include "node/runtime/tls/handshake.h"
@@ -34,9 +34,10 @@ namespace kv {
 class RedisConnection final : public InputPoller::Reader,
                               public std::enable_shared_from_this<RedisConnection> {
  public:
+  // `socket` belongs to `loops.initial_for(id)`.
   // `on_end` is called once, last. `life` dies with the object, after everything that needs the socket's context: shards may hold on to a
   // connection for a moment after they have answered.
-  RedisConnection(boost::asio::ip::tcp::socket socket, InputPoller& poller, RedisAccess& access,
+  RedisConnection(boost::asio::ip::tcp::socket socket, EventLoops& loops, RedisAccess& access,
                   std::uint64_t id, std::function<void()> on_end, std::shared_ptr<void> life);
 
   void start(tls::Setup* setup);
@@ -49,7 +50,11 @@ class RedisConnection final : public InputPoller::Reader,
 
   void serve(tls::Begun begun);
   bool is_connected() const;
+  // Calls `action` later, on the loop that the connection has by then. Thread-safe.
+  void post(void (*action)(RedisConnection&));
   void wait();
+  bool should_move();
+  void move_to_active_loop();
   void listen();
   bool is_far_ahead() const;
   void set_known(bool is_known);
@@ -75,7 +80,9 @@ class RedisConnection final : public InputPoller::Reader,
   const std::shared_ptr<void> life_;  // first, to go last
   boost::asio::ip::tcp::socket socket_;
   const int descriptor_;  // of the socket, for other threads
-  InputPoller& poller_;
+  EventLoops& loops_;
+  std::atomic<EventLoop*> loop_;  // Only the thread of the current one changes it.
+  unsigned waits_ = 0;            // How often it has waited for commands.
   RedisAccess& access_;
   const std::uint64_t id_;
   MemoryAccount memory_;
@@ -115,8 +122,9 @@ class RedisConnection final : public InputPoller::Reader,
   std::atomic<std::size_t> lost_{kNone};  // the first of which nobody knows what has become of it
   // A command that may block has been executed since the last look at the client.
   bool has_waited_ = false;
-  bool ends_after_these_ = false;  // what has come behind them is no command
-  std::string last_words_;         // then
+  bool ends_after_these_ = false;       // what has come behind them is no command
+  std::string last_words_;              // then
+  std::atomic<bool> is_closed_{false};  // Set by close(), before the loop has called end().
   std::atomic<bool> is_ended_{false};
 };
 

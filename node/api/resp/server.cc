@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <boost/asio/dispatch.hpp>
-#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
@@ -10,12 +9,10 @@
 #include <boost/asio/write.hpp>
 #include <chrono>
 #include <condition_variable>
-#include <deque>
 #include <future>
 #include <map>
 #include <random>
 #include <set>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -29,7 +26,6 @@
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
-#include "node/runtime/shard/thread_name.h"
 #include "node/runtime/tls/sha1.h"
 
 namespace kv {
@@ -37,15 +33,6 @@ namespace kv {
 using boost::asio::ip::tcp;
 
 namespace {
-
-// What one thread runs. If threads shared a loop, the first to wake would take all clients' work.
-// Connections also rely on it: their handlers need no strand.
-struct EventLoop {
-  boost::asio::io_context io;
-  const boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
-      io.get_executor()};
-  InputPoller poller;
-};
 
 // The connections that are still there, whoever holds on to them.
 struct Lives {
@@ -76,8 +63,6 @@ struct RedisServer::Impl {
   Impl(const Shards& shards, const Ring& ring, const Buckets& buckets, PubSub& pubsub)
       : access{{shards, ring, buckets}, pubsub} {}
 
-  EventLoop& loop(std::size_t thread) { return thread == 0 ? first_loop : other_loops[thread - 1]; }
-  void serve(std::size_t thread);
   void accept();
   void start_own_requests();
   void tick();
@@ -91,15 +76,12 @@ struct RedisServer::Impl {
   RedisAccess access;
   std::shared_ptr<void> charge_of_scripts;
   Options options;
-  // The first loop also accepts and runs the timers, whose handlers may refer to the other loops.
-  std::deque<EventLoop> other_loops;
-  EventLoop first_loop;
-  boost::asio::io_context& io = first_loop.io;
+  EventLoops loops;
+  boost::asio::io_context& io = loops.first().io;
   const std::shared_ptr<Lives> lives = std::make_shared<Lives>();
   // One handler at a time: whoever connects while the server stops is either closed with the others, or not taken.
   tcp::acceptor acceptor{io};
   boost::asio::steady_timer retry{acceptor.get_executor()};
-  std::vector<std::thread> threads;
   std::uint64_t next_id = first_client_id();
 
   std::shared_ptr<RedisCalls> calls;  // of the node itself
@@ -117,24 +99,8 @@ struct RedisServer::Impl {
   std::map<std::uint64_t, std::weak_ptr<RedisConnection>> open ABSL_GUARDED_BY(mutex);
 };
 
-// What all clients have sent by now is executed together, and shares a commit.
-void RedisServer::Impl::serve(std::size_t thread) {
-  constexpr int kMostAtOnce = 256;
-  name_this_thread(absl::StrCat("redis-", thread));
-  boost::asio::io_context& own = loop(thread).io;
-  InputPoller& poller = loop(thread).poller;
-  // With several shards, a script must not hold up this thread's clients of the other ones.
-  const auto length = other_loops.empty() ? Shard::Turn::Length::kAny : Shard::Turn::Length::kBrief;
-  while (!own.stopped()) {
-    const Shard::Turn turn(length);
-    if (!poller.has_waits()) own.run_one();
-    for (int i = 0; i < kMostAtOnce && own.poll_one() > 0;) ++i;
-    poller.check();
-  }
-}
-
 void RedisServer::Impl::accept() {
-  acceptor.async_accept(loop(next_id % options.threads).io,
+  acceptor.async_accept(loops.initial_for(next_id).io,
                         [this](const boost::system::error_code& error, tcp::socket socket) {
                           if (!acceptor.is_open()) return;
                           if (!error) {
@@ -169,14 +135,14 @@ void RedisServer::Impl::handle_accepted(tcp::socket socket) {
     const MutexLock lock(mutex);
     open.erase(id);
   };
-  EventLoop& its_loop = loop(id % options.threads);  // accept() chose it for the socket.
-  const auto connection = std::make_shared<RedisConnection>(std::move(socket), its_loop.poller,
-                                                            access, id, on_end, begin_life(lives));
+  const auto connection = std::make_shared<RedisConnection>(std::move(socket), loops, access, id,
+                                                            on_end, begin_life(lives));
   {
     const MutexLock lock(mutex);
     open.emplace(id, connection);
   }
-  boost::asio::dispatch(its_loop.io, [this, connection] { connection->start(options.tls); });
+  boost::asio::dispatch(loops.initial_for(id).io,
+                        [this, connection] { connection->start(options.tls); });
 }
 
 void RedisServer::Impl::charge_to(MemoryBudget& memory) {
@@ -315,8 +281,7 @@ absl::Status RedisServer::start(Options options) {
   impl_->access.pubsub.on_missed(std::bind_front(&Impl::drop_subscribers, impl_.get()));
   impl_->access.was_paused = options.was_paused;
   impl_->access.started = monotonic_now();
-  const std::size_t threads = options.threads;
-  while (impl_->other_loops.size() + 1 < threads) impl_->other_loops.emplace_back();
+  impl_->loops.grow_to(options.threads);
   impl_->options = std::move(options);
   impl_->access.after = [io = &impl_->io](std::chrono::milliseconds time,
                                           std::function<void()> call) {
@@ -326,13 +291,12 @@ absl::Status RedisServer::start(Options options) {
   };
   impl_->start_own_requests();
   impl_->accept();
-  for (std::size_t i = 0; i < threads; ++i)
-    impl_->threads.emplace_back([impl = impl_.get(), i] { impl->serve(i); });
+  impl_->loops.start();
   return absl::OkStatus();
 }
 
 void RedisServer::stop() {
-  if (impl_->threads.empty()) return;
+  if (!impl_->loops.is_running()) return;
   impl_->access.is_stopping = true;
   impl_->access.pubsub.on_missed(nullptr);
   impl_->access.pubsub.set_event_filter(nullptr);
@@ -357,9 +321,7 @@ void RedisServer::stop() {
     while (lives.count > 0) lives.ended.wait(lock.native());
   }
   // Only the timers of clients that have gone are left.
-  for (std::size_t i = 0; i < impl_->threads.size(); ++i) impl_->loop(i).io.stop();
-  for (std::thread& thread : impl_->threads) thread.join();
-  impl_->threads.clear();
+  impl_->loops.stop();
 }
 
 std::uint64_t RedisServer::commands() const { return impl_->access.commands; }

@@ -1,0 +1,68 @@
+// The threads that serve Redis clients, each with an event loop of its own.
+//
+// The commands that one loop reads in a turn share a commit. Spread over many loops, a light load
+// would make many small commits and wake many threads. So only as many loops are *active* as the
+// load needs, and busy connections move to those.
+#pragma once
+
+#include <atomic>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <thread>
+#include <vector>
+
+#include "node/api/resp/input_poller.h"
+#include "node/base/time.h"
+
+namespace kv {
+
+// Only one thread runs a loop, so its handlers need no strand.
+struct EventLoop {
+  boost::asio::io_context io;
+  const boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
+      io.get_executor()};
+  InputPoller poller;
+};
+
+// Returns how many loops should be active from now on. `loads` has the share of a core that each loop
+// has used recently, and the first `active` of them are active.
+std::size_t active_loops_for(std::span<const double> loads, std::size_t active);
+
+class EventLoops {
+ public:
+  // Begins with one loop, and no thread.
+  EventLoops() : loops_(1) {}
+  ~EventLoops();
+  EventLoops(const EventLoops&) = delete;
+  EventLoops& operator=(const EventLoops&) = delete;
+
+  // Precondition: it has not been started.
+  void grow_to(std::size_t count);
+  void start();
+  void stop();
+  bool is_running() const { return !threads_.empty(); }
+
+  // These three are thread-safe. The first loop also accepts connections and runs timers.
+  EventLoop& first() { return loops_.front(); }
+  // Returns the loop for a new connection. Subscribers stay there, so all threads share their messages.
+  EventLoop& initial_for(std::uint64_t client) { return loops_[client % loops_.size()]; }
+  // Returns the loop for a connection that sends many commands.
+  EventLoop& active_for(std::uint64_t client) { return loops_[client % active_]; }
+
+ private:
+  void serve(std::size_t index);
+  // Adapts the number of active loops to the CPU time of their threads, and schedules its next call.
+  void rebalance();
+
+  std::deque<EventLoop> loops_;
+  std::vector<std::thread> threads_;
+  std::atomic<std::size_t> active_ = 1;
+  // The time of the last rebalance(), and each thread's CPU time then.
+  Instant measured_at_;
+  std::vector<std::int64_t> cpu_us_;
+};
+
+}  // namespace kv
