@@ -1,6 +1,7 @@
 """The parts `nodes` and `threads` of scripts/bench: who spends the CPU time of Redis commands and puts. Prints Markdown.
 
-Arguments: the part, a directory, the first port, and the seconds of each measurement. KV_BUILD_DIR names the build.
+Arguments: the part, a directory, the first port, the seconds of each measurement, and the rounds of `threads`.
+KV_BUILD_DIR names the build.
 """
 
 import json
@@ -12,17 +13,19 @@ import socket
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from itertools import count
 from pathlib import Path
+from statistics import median
 
 from redis.crc import key_slot
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "jepsen-style-tests/process"))
 from harness.nodes import LATEST_FORMAT, ScriptNodes, eventually, make_config
 
-PART, DIRECTORY, PORT, SECONDS = sys.argv[1], Path(sys.argv[2]), int(sys.argv[3]), int(sys.argv[4])
+PART, DIRECTORY = sys.argv[1], Path(sys.argv[2])
+PORT, SECONDS, ROUNDS = map(int, sys.argv[3:])
 CALLERS = 32
 KEYS = 10_000
 VALUE = os.urandom(50).hex()
@@ -115,7 +118,10 @@ def measure_puts(nodes: ScriptNodes) -> tuple[int, list[ThreadTimes]]:
 def cluster(size: int, shards: int, has_slots: bool) -> Iterator[ScriptNodes]:
     """Runs nodes whose database 0 holds the keys of SET and GET."""
     settings = f'[server]\nredis_mode = "cluster"\nshards = {shards}'
-    with ScriptNodes(DIRECTORY, make_config(size, settings, ports=count(PORT), kinds=("client", "peer", "redis"))) as nodes:
+    ports = count(PORT + 20 * (shards - 1))  # Clusters with different numbers of shards run at the same time.
+    folder = DIRECTORY / f"shards-{shards}"
+    folder.mkdir(exist_ok=True)
+    with ScriptNodes(folder, make_config(size, settings, ports=ports, kinds=("client", "peer", "redis"))) as nodes:
 
         def of_each(field: str) -> set[int]:
             return {node.get(field) for node in json.loads(nodes.kv("status", "-o", "json").stdout)["nodes"]}
@@ -155,10 +161,10 @@ def by_node() -> None:
                 row("slots" if has_slots else "unsharded", size, command, f"{sent // SECONDS:,}", cost, shares(used, sum(used)))
 
 
-def thread_row(load: str, shards: int, role: str, cost_us: float, threads: ThreadTimes) -> None:
+def thread_row(load: str, shards: int, cost_us: float, threads: ThreadTimes) -> None:
     kinds = [[used for (name, _), used in threads.items() if re.fullmatch(pattern, name)] for pattern in THREADS.values()]
     kinds.append([threads.total() - sum(map(sum, kinds))])
-    row(load, shards, f"{cost_us:.0f} us", role, *(shares(kind, threads.total()) for kind in kinds))
+    row(load, shards, f"{cost_us:.0f} us", *(shares(kind, threads.total()) for kind in kinds))
 
 
 def cost_of(sent: int, times: list[ThreadTimes]) -> float:
@@ -166,19 +172,24 @@ def cost_of(sent: int, times: list[ThreadTimes]) -> float:
     return sum(each.total() for each in times) / sent / 1000
 
 
-def by_thread() -> None:
-    header("load", "shards", "CPU time each", "node", *(f"threads for {kind}" for kind in THREADS), "all others")
-    for shards, has_slots in (1, False), (4, False), (1, True), (4, True):
-        with cluster(3, shards, has_slots) as nodes:
-            sent, times = measure(nodes, "SET")
-            first = [each["redis"] for each in nodes.ports.values()].index(requests_for(nodes, "SET")[0][0])
-        shown = {"any": times[first]} if has_slots else {"primary": times[first], "replica": times[first - 1]}
-        for role, threads in shown.items():
-            thread_row("`SET`, slots" if has_slots else "`SET`, unsharded", shards, role, cost_of(sent, times), threads)
+def compare_shards(load: str, has_slots: bool, run: Callable[[ScriptNodes], tuple[int, list[ThreadTimes]]]) -> str:
+    """Measures one shard and four in turn, and prints a row for the median round of each. Returns the median ratio as text."""
+    with cluster(3, 1, has_slots) as one, cluster(3, 4, has_slots) as four:
+        rounds = [{1: run(one), 4: run(four)} for _ in range(ROUNDS)]
     for shards in 1, 4:
-        with cluster(3, shards, False) as nodes:
-            sent, times = measure_puts(nodes)
-        thread_row("gRPC put", shards, "busiest", cost_of(sent, times), max(times, key=Counter.total))
+        sent, times = sorted((each[shards] for each in rounds), key=lambda result: cost_of(*result))[ROUNDS // 2]
+        thread_row(load, shards, cost_of(sent, times), max(times, key=Counter.total))
+    return f"{median(cost_of(*each[4]) / cost_of(*each[1]) for each in rounds):.2f} ({load})"
+
+
+def by_thread() -> None:
+    header("load", "shards", "CPU time each", *(f"threads for {kind}" for kind in THREADS), "all others")
+    ratios = [
+        compare_shards("`SET`, unsharded", False, lambda nodes: measure(nodes, "SET")),
+        compare_shards("`SET`, slots", True, lambda nodes: measure(nodes, "SET")),
+        compare_shards("gRPC put", False, measure_puts),
+    ]
+    print(f"\nThe CPU time with four shards, divided by that with one in the same round, has these medians: {', '.join(ratios)}.")
 
 
 {"nodes": by_node, "threads": by_thread}[PART]()

@@ -19,7 +19,7 @@ at-rest_scenario() { run_child "$KV_ROOT/bench/at_rest" --keys "$keys"; }
 set_scenario() { run_child "$KV_ROOT/bench/set" --elements "$keys" --sample $((keys / 10)); }
 
 # cpu_shares PART
-cpu_shares() { run_child /usr/bin/python3 -B "$KV_ROOT/bench/cpu_shares.py" "$1" "$bench_folder" "$bench_port" "$seconds"; }
+cpu_shares() { run_child /usr/bin/python3 -B "$KV_ROOT/bench/cpu_shares.py" "$1" "$bench_folder" "$bench_port" "$seconds" "$rounds"; }
 nodes_scenario() { cpu_shares nodes; }
 threads_scenario() { cpu_shares threads; }
 
