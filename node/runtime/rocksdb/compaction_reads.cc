@@ -33,7 +33,7 @@ class TableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t bytes, const rocksdb::IOOptions& options,
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext* debug) const override {
-    if (is_for_compaction(options) && bytes >= kCompactionBufferBytes)
+    if (is_for_compaction(options))
       target()
           ->Prefetch(offset, bytes + kKernelReadaheadBytes, options, debug)
           .PermitUncheckedError();

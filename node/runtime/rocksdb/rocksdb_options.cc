@@ -150,7 +150,8 @@ rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles hole
   // Only one compaction of level 0 runs at a time, so it is split to use further cores.
   db.max_subcompactions = std::clamp(options.background_jobs / 4, 1U, 4U);
   buffer_compaction_reads(db);
-  db.writable_file_max_buffer_size = 256 << 10;  // Small enough to stay in the processor's cache.
+  // Tables and the log are written through buffers that are small enough for the processor's cache.
+  db.writable_file_max_buffer_size = 256 << 10;
   // Clients come before compaction.
   db.env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kLow);
   // The info log is short, and has no periodic statistics.

@@ -66,7 +66,7 @@ constexpr std::int64_t kDueAtOnceUs = 100;
 constexpr std::int64_t kActiveTimerStepUs = 4000;
 
 // One thread executes several shards together while they have at most this many events in all. More
-// work than that pays for waking their own threads.
+// work than that pays for waking their own threads, and so do more requests than that at one shard.
 constexpr std::size_t kMaxSharedEvents = 64;
 
 thread_local Shard::Turn* current_turn = nullptr;
