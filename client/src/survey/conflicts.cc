@@ -35,6 +35,7 @@ void unite(ByDot& all, Conflict one, const std::string& node) {
   Conflict& known = it->second;
   known.nodes.push_back(node);
   if (is_new) return;
+  if (!known.value.has_value()) known.value = std::move(one.value);  // An older node lists none.
   known.noted_ms = std::min(known.noted_ms, one.noted_ms);
   if (one.winner_hlc <= known.winner_hlc) return;
   known.winner = one.winner;

@@ -94,7 +94,8 @@ std::string_view authorization_of(const grpc::ServerContext& context) {
 std::optional<std::int64_t> time_left_us_of(const grpc::ServerContext& context) {
   if (context.deadline() == std::chrono::system_clock::time_point::max()) return std::nullopt;
   const auto left = context.deadline() - std::chrono::system_clock::now();
-  return std::chrono::duration_cast<std::chrono::microseconds>(left).count();
+  return std::max<std::int64_t>(std::chrono::duration_cast<std::chrono::microseconds>(left).count(),
+                                0);
 }
 
 }  // namespace kv

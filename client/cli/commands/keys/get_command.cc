@@ -27,11 +27,13 @@ class Get : public ClientCommand {
   }
 
   absl::Status check(const Options& options) override {
-    const auto comment = std::find(keys_.begin() + 1, keys_.end(), "#");
+    const auto comment = std::find_if(keys_.begin() + 1, keys_.end(),
+                                      [](const std::string& key) { return key.starts_with('#'); });
     if (comment != keys_.end() && !options.base64 &&
         std::ranges::count(options.arguments, "--") == 0)
       return absl::InvalidArgumentError(
-          absl::StrCat("unexpected: ", absl::StrJoin(comment, keys_.end(), " "), kCommentAdvice));
+          absl::StrCat("unexpected: ", absl::StrJoin(comment, keys_.end(), " "), kCommentAdvice,
+                       ". If it is a key, write -- before the keys"));
     if (token_only_ && (keys_.size() > 1 || default_given_.given()))
       return absl::InvalidArgumentError("--token-only takes one KEY, and no --default");
     absl::Status status;
@@ -152,9 +154,10 @@ CommandEntry get_command() {
 Prints the value exactly as stored. Exit code 1: the key has no value; 7: it has
 several, which -o json shows.
 
-Several keys are read one after another, and printed as by kv scan. Those without
-a value are named on standard error, and the exit code is then 1. With --default,
-they count as having that value.
+Several keys are read one after another, and printed as by kv scan, with a line
+for each sibling. The exit code is 1 if a key has no value, and never 7. With
+--default, such a key counts as having that value. In scripts, write -- before
+the keys, and use -o json, which has the same form for one key and for several.
 
 With -o json, each key has an object: key, values, token, replicas, agreed.
 "agreed" is false when the replicas asked did not hold the same versions; the

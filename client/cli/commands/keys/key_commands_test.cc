@@ -204,14 +204,14 @@ TEST_F(KeyCommands, WhoeverTypesAnotherNameIsToldWhatIsMeant) {
   EXPECT_EQ(told({"Status"}), "kv: there is no command \"Status\"; do you mean kv status?");
   EXPECT_EQ(told({"frobnicate"}), "kv: there is no command \"frobnicate\"");
   EXPECT_EQ(told({"get", "key", "--levle", "one"}),
-            "kv: unexpected: --levle one; do you mean --level?");
+            "kv: unexpected: --levle; do you mean --level?");
   EXPECT_EQ(told({"put", "key", "v", "--if-absnt"}),
             "kv: unexpected: --if-absnt; do you mean --if-absent?");
   EXPECT_EQ(told({"put", "key", "Ada", "Lovelace"}),
             "kv: unexpected: Lovelace; a value with spaces needs quotes: \"Ada Lovelace\"");
   EXPECT_EQ(told({"get", "key", "#", "my", "note"}),
             "kv: unexpected: # my note; your shell takes no comments here. In zsh, setopt "
-            "interactive_comments changes that");
+            "interactive_comments changes that. If it is a key, write -- before the keys");
   for (const std::string flag : {"--host", "-p"})
     EXPECT_EQ(told({flag, "x", "get", "key"}),
               "kv: unexpected: " + flag + " x; --endpoints HOST:PORT says which node to ask");
@@ -445,7 +445,7 @@ TEST_F(KeyCommands, UsageErrors) {
        std::vector<std::vector<std::string>>{{},
                                              {"frobnicate"},
                                              {"get"},
-                                             {"get", "k", "extra"},
+                                             {"ttl", "k", "extra"},
                                              {"get", "k", "--ttl", "3s"},
                                              {"put", "k", "v", "--if-current"},
                                              {"get", "k", "--level", "most"},
@@ -459,10 +459,9 @@ TEST_F(KeyCommands, UsageErrors) {
     EXPECT_EQ(result.out, "");
     EXPECT_EQ(result.err.substr(0, 4), "kv: ");
   }
-  EXPECT_EQ(
-      run({"get", "k", "--ttl", "3s"}).err,
-      "kv: unexpected: --ttl 3s; no such flag. Before a key or value that begins with a dash, "
-      "write --\nsee kv get --help\n");
+  EXPECT_EQ(run({"get", "k", "--ttl", "3s"}).err,
+            "kv: unexpected: --ttl; no such flag. Before a key or value that begins with a dash, "
+            "write --\nsee kv get --help\n");
   const CliResult json = run({"get", "k", "--ttl", "3s", "-o", "json"});
   EXPECT_EQ(json.error().at("code"), "INVALID_ARGUMENT");
   set_environment("KV_TIMEOUT", "soon");

@@ -1,7 +1,7 @@
 /** @import { Scope } from "../scope" */
 /** @import { Failure, Method } from "../wire" */
 
-// Nodes reject a timeout of more than a minute.
+// Nodes before 0.5.0 reject a timeout of more than a minute.
 const LONGEST_CALL_MS = 59_000;
 
 /**

@@ -9,7 +9,7 @@ import time
 from dataclasses import dataclass
 
 LARGE_BYTES = (64 << 10) - 32  # the shared stream's limit, less room for an operation's tag and timeout
-_MAX_ATTEMPT_TIME = 50.0  # nodes allow no more than 60 s, and gRPC rounds up
+_MAX_ATTEMPT_TIME = 50.0  # nodes before 0.5.0 allow no more than 60 s, and gRPC rounds up
 _SLOW_BYTES_PER_SECOND = 64_000
 
 

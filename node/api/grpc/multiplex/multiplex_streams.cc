@@ -132,8 +132,9 @@ class MultiplexStreams::Operation final : public UnaryCall<Response> {
   std::string_view authorization() const override { return stream_->authorization(); }
   tls::Origin origin() const override { return stream_->origin(); }
   std::optional<std::int64_t> time_left_us() const override {
-    const std::int64_t ms =
-        request_->timeout_ms() == 0 ? kDefaultDeadlineMs : request_->timeout_ms();
+    const std::int64_t ms = request_->timeout_ms() == 0
+                                ? kDefaultDeadlineMs
+                                : std::min<std::int64_t>(request_->timeout_ms(), kMaxDeadlineMs);
     return std::max<std::int64_t>(ms * 1000 - elapsed_us(arrived_, monotonic_now()), 0);
   }
 
