@@ -131,6 +131,7 @@ bool move_to_loop(boost::asio::ip::tcp::socket& socket, boost::asio::io_context&
   boost::asio::ip::tcp::socket moved(io);
   if (!error) moved.assign(protocol, socket.native_handle(), error);
   if (error) return false;
+  if (socket.non_blocking()) moved.non_blocking(true, error);
   socket.release(error);
   socket = std::move(moved);
   return true;

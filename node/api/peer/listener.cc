@@ -70,6 +70,8 @@ struct PeerListener::Impl {
     boost::asio::io_context io;
     boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
         io.get_executor()};
+    // Creating a timer opens the loop's descriptors, which could fail when a peer connects later.
+    boost::asio::steady_timer unused{io};
     std::thread thread;
     std::size_t connections = 0;  // Only the listener's thread uses it.
   };

@@ -201,19 +201,23 @@ void RedisConnection::wait() {
   if (!should_move()) return listen();
   // The callers still use this object, so it moves in a handler of its own, and reads nothing until then.
   is_listening_ = true;
-  post([](RedisConnection& me) { me.move_to_active_loop(); });
+  post([](RedisConnection& me) { me.move_to_wanted_loop(); });
+}
+
+EventLoop& RedisConnection::wanted_loop() {
+  return was_subscribed_ ? loops_.initial_for(id_) : loops_.active_for(id_);
 }
 
 bool RedisConnection::should_move() {
   constexpr unsigned kWaitsPerMove = 16;  // A short connection is not worth moving.
-  return ++waits_ % kWaitsPerMove == 0 && !is_listening_ && !is_login_timed_ && !was_subscribed_ &&
-         loop_ != &loops_.active_for(id_);
+  const bool is_due = was_subscribed_ || ++waits_ % kWaitsPerMove == 0;
+  return is_due && !is_listening_ && !is_login_timed_ && loop_ != &wanted_loop();
 }
 
 // Asio must have no operation under way on the socket or the timer.
-void RedisConnection::move_to_active_loop() {
+void RedisConnection::move_to_wanted_loop() {
   is_listening_ = false;
-  EventLoop& target = loops_.active_for(id_);
+  EventLoop& target = wanted_loop();
   if (is_ended_ || !writing_.empty() || &target == loop_ || !move_to_loop(socket_, target.io))
     return listen();
   login_timer_ = boost::asio::steady_timer(target.io);

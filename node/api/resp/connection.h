@@ -53,8 +53,9 @@ class RedisConnection final : public InputPoller::Reader,
   // Calls `action` later, on the loop that the connection has by then. Thread-safe.
   void post(void (*action)(RedisConnection&));
   void wait();
+  EventLoop& wanted_loop();
   bool should_move();
-  void move_to_active_loop();
+  void move_to_wanted_loop();
   void listen();
   bool is_far_ahead() const;
   void set_known(bool is_known);
@@ -122,9 +123,10 @@ class RedisConnection final : public InputPoller::Reader,
   std::atomic<std::size_t> lost_{kNone};  // the first of which nobody knows what has become of it
   // A command that may block has been executed since the last look at the client.
   bool has_waited_ = false;
-  bool ends_after_these_ = false;       // what has come behind them is no command
-  std::string last_words_;              // then
-  std::atomic<bool> is_closed_{false};  // Set by close(), before the loop has called end().
+  bool ends_after_these_ = false;  // what has come behind them is no command
+  std::string last_words_;         // then
+  // Set by close(), so that no read overtakes the end() that it has posted.
+  std::atomic<bool> is_closed_{false};
   std::atomic<bool> is_ended_{false};
 };
 

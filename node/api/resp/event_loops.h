@@ -8,6 +8,7 @@
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <cstdint>
 #include <deque>
 #include <span>
@@ -25,10 +26,14 @@ struct EventLoop {
   const boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
       io.get_executor()};
   InputPoller poller;
+  // Creating a timer also opens the loop's descriptors, which could fail when a connection moves here.
+  boost::asio::steady_timer timer{io};
+  // The wall time of its turns since the last rebalancing. It includes waiting for the disk.
+  std::atomic<std::int64_t> busy_us = 0;
 };
 
-// Returns how many loops should be active from now on. `loads` has the share of a core that each loop
-// has used recently, and the first `active` of them are active.
+// Returns how many loops should be active from now on. `loads` has the share of the time that each loop
+// has recently been busy, and the first `active` of them are active.
 std::size_t active_loops_for(std::span<const double> loads, std::size_t active);
 
 class EventLoops {
@@ -47,22 +52,20 @@ class EventLoops {
 
   // These three are thread-safe. The first loop also accepts connections and runs timers.
   EventLoop& first() { return loops_.front(); }
-  // Returns the loop for a new connection. Subscribers stay there, so all threads share their messages.
+  // Returns the loop for a new connection, or for a subscriber, so that all threads send messages.
   EventLoop& initial_for(std::uint64_t client) { return loops_[client % loops_.size()]; }
   // Returns the loop for a connection that sends many commands.
   EventLoop& active_for(std::uint64_t client) { return loops_[client % active_]; }
 
  private:
   void serve(std::size_t index);
-  // Adapts the number of active loops to the CPU time of their threads, and schedules its next call.
+  // Adapts the number of active loops to their load, and schedules its next call.
   void rebalance();
 
   std::deque<EventLoop> loops_;
   std::vector<std::thread> threads_;
   std::atomic<std::size_t> active_ = 1;
-  // The time of the last rebalance(), and each thread's CPU time then.
-  Instant measured_at_;
-  std::vector<std::int64_t> cpu_us_;
+  Instant measured_at_;  // The time of the last rebalance().
 };
 
 }  // namespace kv
