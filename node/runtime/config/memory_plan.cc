@@ -87,7 +87,7 @@ MemoryPlan divide(const Config& config, std::uint64_t budget, std::uint32_t shar
   return plan;
 }
 
-// Gives RocksDB more background jobs and a larger write buffer on a machine with many cores. That
+// Gives RocksDB more background jobs with many cores, and a larger write buffer with a large budget. That
 // memory comes from a part that can spare it, so a budget that is valid on one machine is so on all.
 MemoryPlan scale_engine(MemoryPlan plan, const Config& config, std::uint32_t cores) {
   const std::uint64_t budget = plan.total();
@@ -103,8 +103,8 @@ MemoryPlan scale_engine(MemoryPlan plan, const Config& config, std::uint32_t cor
   const auto jobs = std::min<std::uint64_t>({cores / 2, budget / kBudgetForJob, kMostJobs});
   while (plan.background_jobs < jobs && move_to(plan.process, kBytesOfJob)) ++plan.background_jobs;
   // Two buffers must fit into the disk's reserve, and a log file of four into the log of changes.
-  const auto buffer = std::min<std::uint64_t>(
-      {2 * kMiB * cores, budget / 64, 32 * kMiB, config.storage.change_log_bytes / 4});
+  const auto buffer =
+      std::min<std::uint64_t>({budget / 64, 32 * kMiB, config.storage.change_log_bytes / 4});
   if (config.storage.write_buffer_bytes == 0 && buffer > plan.write_buffer_bytes &&
       move_to(plan.write_buffers, kWriteBuffers * (buffer - plan.write_buffer_bytes)))
     plan.write_buffer_bytes = buffer;

@@ -49,7 +49,8 @@ TEST(MemoryPlan, ThreadsFollowTheCoresAsFarAsMemoryAllows) {
   const MemoryPlan two = plan_memory(config, {64 * kGiB, 2});
   EXPECT_EQ(two.shards, 1U);
   EXPECT_EQ(two.background_jobs, 2U);
-  EXPECT_EQ(two.write_buffer_bytes, 16 * kMiB);
+  EXPECT_EQ(two.write_buffer_bytes, 32 * kMiB);
+  EXPECT_EQ(plan_memory(config, {4 * kGiB, 2}).write_buffer_bytes, 16 * kMiB);
   const MemoryPlan many = plan_memory(config, {256 * kGiB, 64});
   EXPECT_EQ(many.shards, 16U);
   EXPECT_EQ(many.background_jobs, 32U);

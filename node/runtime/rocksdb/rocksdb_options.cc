@@ -25,7 +25,7 @@ namespace {
 
 constexpr double kBloomBitsPerKey = 10;  // 1 % false positives; most lookups of a new key end here
 constexpr std::size_t kMinWriteBufferBytes = 1 << 20;
-constexpr std::size_t kLevel0Bytes = 64 << 20;  // Four tables from write buffers of the usual size.
+constexpr std::size_t kLevel0Bytes = 64 << 20;  // Four tables from write buffers of 16 MiB.
 
 // Of a table with small values the index and the filter take a twentieth. They are read as a whole, so tables and the parts of
 // the cache are sized for each other: a part holds those of several tables.
