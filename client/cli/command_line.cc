@@ -156,6 +156,9 @@ void CommandLine::parse(int argc, const char* const* argv) {
   bool is_after_dashes = false;
   for (int i = 1; i < argc; ++i) {
     arguments.push_back(hide(argv[i], is_after_dashes));
+    // CLI11 would take the next argument as the value. Other flags get no empty value in this way,
+    // because an unset variable in "kv del --prefix=$name" must not select every key.
+    if (!is_after_dashes && arguments.back() == "--default=") arguments.emplace_back();
     is_after_dashes |= arguments.back() == "--";
   }
   std::reverse(arguments.begin(), arguments.end());  // as CLI11 wants them

@@ -58,6 +58,7 @@ TEST_F(KeyCommands, ADefaultStandsInForAMissingValueButNotForAFailure) {
   EXPECT_EQ(missing.code, 0);
   EXPECT_EQ(missing.out, "off");
   EXPECT_EQ(run({"get", "a", "none", "--default", ""}).out, "a\t1\nnone\t\n");
+  EXPECT_EQ(run({"get", "--default=", "a", "none"}).out, "a\t1\nnone\t\n");
   answer(packed(failure(grpc::StatusCode::NOT_FOUND, "there is no such bucket")));
   const CliResult failed = run({"get", "none", "--default", "off"});
   EXPECT_NE(failed.code, 0);
