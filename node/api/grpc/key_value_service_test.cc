@@ -443,7 +443,7 @@ TEST(CountedRequests, EachCountsOnceWithItsLevelAndHowItEnded) {
   ASSERT_TRUE(service.put(put).first.ok());
   ASSERT_TRUE(service.get(get_of("key")).first.ok());
   EXPECT_FALSE(service.get(get_of("")).first.ok());
-  EXPECT_FALSE(service.get(get_of("key"), 70'000).first.ok()) << "a deadline that is too late";
+  EXPECT_FALSE(service.get(get_of(std::string(5000, 'k'))).first.ok()) << "a key that is too long";
   v1::BatchRequest batch;
   *batch.add_operations()->mutable_put() = put;
   ASSERT_TRUE(service.batch(batch).first.ok());

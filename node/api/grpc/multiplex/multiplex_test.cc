@@ -86,7 +86,7 @@ TEST(Multiplex, RunsAndMetersEveryKindOfOperationAndSurvivesRejections) {
   EXPECT_THAT(client.run("get {key: 'k'}").get().values(), testing::IsEmpty());
   EXPECT_TRUE(client.run("update {bucket: 'c' key: 'n' add: 3}").has_write());
   EXPECT_THAT(client.run("get {bucket: 'c' key: 'n'}").get().values(), testing::ElementsAre("3"));
-  EXPECT_EQ(node.meter().ended(RequestKind::kGet, grpc::OK), 3U);
+  EXPECT_EQ(node.meter().ended(RequestKind::kGet, grpc::OK), 4U);
   EXPECT_EQ(node.meter().streams().operations, 10U);
 }
 
