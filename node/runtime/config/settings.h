@@ -69,7 +69,7 @@ enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
 #define KV_STORAGE_SETTINGS(X) \
   X(std::size_t, block_cache_bytes, 0, rule::bytes(kMiB, kTiB, "what is left of the budget", kGiB), \
     "Memory for data read from disk.") \
-  X(std::size_t, write_buffer_bytes, 0, rule::bytes(kMiB, 4 * kGiB, "4 to 32 MiB, by the budget and the cores", 16 * kMiB), \
+  X(std::size_t, write_buffer_bytes, 0, rule::bytes(kMiB, 4 * kGiB, "4 to 32 MiB, by the budget", 16 * kMiB), \
     "Memory for data not yet in tables.") \
   X(std::size_t, change_log_bytes, 128 * kMiB, rule::bytes(kMiB, kTiB), \
     "Log of writes that is kept for watchers that return with a token.") \

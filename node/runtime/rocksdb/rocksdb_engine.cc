@@ -110,6 +110,12 @@ std::size_t encoded_bytes(const WriteBatch& batch) {
   return bytes;
 }
 
+DiskSpace disk_space_of(const std::string& data_dir) {
+  constexpr std::uint64_t kAmpleBytes = std::uint64_t{2} << 30;
+  return DiskReserve(data_dir, kAmpleBytes).check_free_space().ok() ? DiskSpace::kAmple
+                                                                    : DiskSpace::kScarce;
+}
+
 // What no process uses. Decided under the lock, so that a second start leaves the first one alone.
 absl::Status prepare(const std::string& data_dir) {
   const auto lock = DirectoryLock::acquire(data_dir);
@@ -193,12 +199,14 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
   needs_space = !reserve.check_free_space().ok();  // Opening writes the last run's log into tables.
   rocksdb::DBOptions database = database_options(options, holes);
   database.wal_filter = filter.get();
+  std::vector<rocksdb::ColumnFamilyDescriptor> families = column_families(options, &needs_space);
+  auto& objects = families[1 + static_cast<std::size_t>(Family::kObjects)].options;
+  set_buffering(objects, options.write_buffer_bytes, disk_space_of(data_dir));
   // RocksDB takes space ahead for its log and its manifest, which must not come out of the reserve.
-  const std::uint64_t ahead = options.write_buffer_bytes + options.write_buffer_bytes / 10 +
-                              database.max_manifest_file_size;
+  const std::uint64_t ahead =
+      objects.write_buffer_size + objects.write_buffer_size / 10 + database.max_manifest_file_size;
   database.allow_fallocate =
       DiskReserve(data_dir, options.reserve_bytes + ahead).check_free_space().ok();
-  std::vector<rocksdb::ColumnFamilyDescriptor> families = column_families(options, &needs_space);
   block_cache = families.front()
                     .options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()
                     ->block_cache;
@@ -212,10 +220,13 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
   trimmer->remove_stale();
   trimmer->trim();
   dead_data.emplace(*db, std::span(handles).subspan(1, kFamilies), options.free_bytes);
-  reclaimer.emplace().start({.pause = std::chrono::seconds(3)}, [this] {
-    needs_space = !reserve.check_free_space().ok();
-    if (needs_space) reclaim_space();
-  });
+  reclaimer.emplace().start(
+      {.pause = std::chrono::seconds(3)}, [this, buffer = options.write_buffer_bytes] {
+        needs_space = !reserve.check_free_space().ok();
+        // Changing options writes the manifest, which must not fail for lack of space.
+        if (needs_space) return reclaim_space();
+        adapt_buffering(*db, handle(Family::kObjects), buffer, disk_space_of(data_dir));
+      });
   compactor.emplace().start({.period = options.tick_interval}, [this] { tick(); });
   return status;
 }
@@ -240,6 +251,8 @@ bool RocksdbEngine::Impl::tick() {
 
 void RocksdbEngine::Impl::close() {
   if (dead_data.has_value()) dead_data->stop();
+  // On a full disk, the reclaimer's flush can wait for a compaction that never finds space.
+  if (db != nullptr) rocksdb::CancelAllBackgroundWork(db.get(), /*wait=*/false);
   compactor.reset();
   reclaimer.reset();
   dead_data.reset();

@@ -25,7 +25,6 @@ namespace {
 
 constexpr double kBloomBitsPerKey = 10;  // 1 % false positives; most lookups of a new key end here
 constexpr std::size_t kMinWriteBufferBytes = 1 << 20;
-constexpr std::size_t kLevel0Bytes = 64 << 20;  // Four tables from write buffers of 16 MiB.
 
 // Of a table with small values the index and the filter take a twentieth. They are read as a whole, so tables and the parts of
 // the cache are sized for each other: a part holds those of several tables.
@@ -114,6 +113,35 @@ bool is_within_one_key(std::string_view from, std::string_view to) {
   return prefix.size() <= from.size() && (to.starts_with(prefix) || to == prefix_end(prefix));
 }
 
+void set_buffering(rocksdb::ColumnFamilyOptions& objects, std::size_t write_buffer_bytes,
+                   DiskSpace space) {
+  constexpr std::size_t kUsualBufferBytes = 16 << 20;
+  constexpr std::size_t kUsualTables = 4;
+  const bool is_scarce = space == DiskSpace::kScarce;
+  const std::size_t bytes = std::max(write_buffer_bytes, kMinWriteBufferBytes);
+  objects.write_buffer_size = is_scarce ? std::min(bytes, kUsualBufferBytes) : bytes;
+  // Each compaction of level 0 rewrites the whole next level. With a small write buffer it therefore
+  // waits for more tables, but not for so many that reads become slow.
+  objects.level0_file_num_compaction_trigger =
+      static_cast<int>(std::clamp(kUsualTables * kUsualBufferBytes / bytes, kUsualTables,
+                                  is_scarce ? kUsualTables : 2 * kUsualTables));
+}
+
+void adapt_buffering(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* objects,
+                     std::size_t write_buffer_bytes, DiskSpace space) {
+  const rocksdb::ColumnFamilyOptions current(db.GetOptions(objects));
+  rocksdb::ColumnFamilyOptions wanted = current;
+  set_buffering(wanted, write_buffer_bytes, space);
+  if (wanted.write_buffer_size == current.write_buffer_size &&
+      wanted.level0_file_num_compaction_trigger == current.level0_file_num_compaction_trigger)
+    return;
+  // RocksDB applies the options even if it fails to write them to its OPTIONS file.
+  db.SetOptions(objects, {{"write_buffer_size", std::to_string(wanted.write_buffer_size)},
+                          {"level0_file_num_compaction_trigger",
+                           std::to_string(wanted.level0_file_num_compaction_trigger)}})
+      .PermitUncheckedError();
+}
+
 rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles holes) {
   rocksdb::DBOptions db;
   db.create_if_missing = true;
@@ -183,11 +211,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOption
   family.table_properties_collector_factories.push_back(table_sampler());
 
   rocksdb::ColumnFamilyOptions objects = family;
-  objects.write_buffer_size = std::max(options.write_buffer_bytes, kMinWriteBufferBytes);
-  // Each compaction of level 0 rewrites the whole next level. With small write buffers it therefore
-  // waits for more tables, but not for so many that reads become slow.
-  objects.level0_file_num_compaction_trigger =
-      static_cast<int>(std::clamp<std::size_t>(kLevel0Bytes / objects.write_buffer_size, 4, 8));
+  set_buffering(objects, options.write_buffer_bytes, DiskSpace::kAmple);
   // Most reads before a write find nothing, so the memtable has a filter, too. It holds only prefixes:
   // adding each leaf would cost writes more than it saves reads.
   objects.memtable_prefix_bloom_size_ratio = 0.02;

@@ -22,6 +22,17 @@ rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles hole
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const RocksdbOptions& options, const std::atomic<bool>* needs_space = nullptr);
 
+// Large flushes and compactions cost less for each write, but take more space while they run. So they
+// are kept small on a disk that is nearly full, where they would use up the reserve.
+enum class DiskSpace { kAmple, kScarce };
+
+// Sets the write buffer of the objects, and how many tables their level 0 collects.
+void set_buffering(rocksdb::ColumnFamilyOptions& objects, std::size_t write_buffer_bytes,
+                   DiskSpace space);
+// Does the same in an open database.
+void adapt_buffering(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* objects,
+                     std::size_t write_buffer_bytes, DiskSpace space);
+
 // Whether the object keys [from, to) are all leaves of one key: the filters know whether it has any.
 bool is_within_one_key(std::string_view from, std::string_view to);
 

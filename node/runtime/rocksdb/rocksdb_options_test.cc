@@ -7,7 +7,7 @@
 #include "node/runtime/rocksdb/rocksdb_options.h"
 #include "node/runtime/rocksdb/test_directory.h"
 
-namespace kv::storage::compaction_reads_test {
+namespace kv::storage::rocksdb_options_test {
 namespace {
 
 // Returns how many system calls for reading this process has made, or 0 if the kernel does not count them.
@@ -17,6 +17,26 @@ std::uint64_t read_calls() {
   for (std::string name; counters >> name >> count;)
     if (name == "syscr:") return count;
   return 0;
+}
+
+TEST(Buffering, FlushesAndCompactionsAreSmallWhileSpaceIsScarce) {
+  const TempDir dir;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(
+      rocksdb::DB::Open({database_options({}, LogHoles::kRefuse), column_families({})[1].options},
+                        dir.path(), &opened)
+          .ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  const auto mib_and_tables = [&](std::size_t mib, DiskSpace space) {
+    adapt_buffering(*db, db->DefaultColumnFamily(), mib << 20, space);
+    const rocksdb::Options now = db->GetOptions();
+    return std::pair(static_cast<int>(now.write_buffer_size >> 20),
+                     now.level0_file_num_compaction_trigger);
+  };
+  EXPECT_EQ(mib_and_tables(32, DiskSpace::kAmple), std::pair(32, 4));
+  EXPECT_EQ(mib_and_tables(32, DiskSpace::kScarce), std::pair(16, 4));
+  EXPECT_EQ(mib_and_tables(4, DiskSpace::kAmple), std::pair(4, 8));
+  EXPECT_EQ(mib_and_tables(4, DiskSpace::kScarce), std::pair(4, 4));
 }
 
 TEST(CompactionReads, ACompactionReadsManyBlocksWithOneCall) {
@@ -44,4 +64,4 @@ TEST(CompactionReads, ACompactionReadsManyBlocksWithOneCall) {
 }
 
 }  // namespace
-}  // namespace kv::storage::compaction_reads_test
+}  // namespace kv::storage::rocksdb_options_test
