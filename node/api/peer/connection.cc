@@ -116,7 +116,8 @@ bool Connection::write_or_queue(std::string_view frames, bool is_first) {
     });
   queue_->add(frames.size());
   if (!is_waiting) is_begun_ = frames.size() < bytes || !sealed_.empty();
-  const auto place = !is_first ? waiting_.end() : waiting_.begin() + (is_begun_ ? 1 : 0);
+  const auto place =
+      is_first && is_waiting ? waiting_.begin() + (is_begun_ ? 1 : 0) : waiting_.end();
   waiting_.emplace(place, frames);
   if (!is_waiting)
     boost::asio::post(socket_.get_executor(),

@@ -96,6 +96,20 @@ TEST_F(ConnectionTest, WhatIsSentFirstOvertakesWhatWaits) {
   running.join();
 }
 
+// A heartbeat can be the first frame that the kernel does not take as a whole.
+TEST_F(ConnectionTest, WhatIsSentFirstMayItselfBeginTheQueue) {
+  connection_->start({[](const std::vector<Frame>&) {}, [](const std::string&) {}});
+  const std::string first(std::size_t{16} << 20, 'x');
+  connection_->send_first(first);
+  connection_->send_first("next");
+  std::thread running([this] { io_.run(); });
+  std::string all(first.size() + 4, ' ');
+  boost::asio::read(other_side_, boost::asio::buffer(all));
+  EXPECT_EQ(all.find("next"), first.size());
+  connection_->close("enough");
+  running.join();
+}
+
 // Neither peer reads.
 TEST(SendQueues, AllPeersShareOneLimitAndTheLongestQueueIsCut) {
   constexpr std::size_t kLimit = 16 << 20;
