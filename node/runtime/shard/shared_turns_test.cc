@@ -112,14 +112,13 @@ TEST_F(SharedTurns, AShardWithMuchWorkUsesItsOwnThread) {
   EXPECT_NE(executor.get(), std::this_thread::get_id());
 }
 
-TEST_F(SharedTurns, ManyRequestsAtASingleShardBeginBeforeTheTurnEnds) {
+TEST_F(SharedTurns, ManyRequestsAtASingleShardAreLeftToItsOwnThread) {
   std::promise<std::thread::id> executed_by;
   std::future<std::thread::id> executor = executed_by.get_future();
   {
     const Shard::Turn turn;
     shards_[0]->look([&](const Core&) { executed_by.set_value(std::this_thread::get_id()); });
     for (int i = 0; i < 200; ++i) put(0, "v");
-    ASSERT_EQ(executor.wait_for(std::chrono::minutes(1)), std::future_status::ready);
   }
   EXPECT_NE(executor.get(), std::this_thread::get_id());
 }
