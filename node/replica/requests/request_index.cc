@@ -44,13 +44,6 @@ GenerationNumbers generations_with(const RequestGenerations& generations,
   return numbers;
 }
 
-// A cursor is this prefix and a position. Legacy records have no prefix, as in earlier releases, so
-// the others begin with the greatest possible name.
-std::string cursor_prefix(std::uint64_t generation) {
-  if (generation == kLegacyGeneration) return "";
-  return storage::request_prefix(std::string(sizeof(std::uint64_t), '\xff'), generation);
-}
-
 std::string position_of_request(const RequestRecord& request) {
   return storage::request_key("", request.id.name, request.dot);
 }
@@ -187,31 +180,35 @@ absl::StatusOr<std::optional<RequestRecord>> RequestIndex::find(const storage::V
   return found;
 }
 
+// Pages are ordered by name across all generations. expire() moves records into newer generations, so
+// a slow transfer that took one generation after another might never end.
 absl::StatusOr<RequestIndex::Page> RequestIndex::page(const storage::View& view,
                                                       std::string_view cursor,
                                                       std::size_t limit) const {
   if (const absl::Status status = ready(view); !status.ok()) return status;
-  const std::size_t split = cursor.size() - std::min(cursor.size(), storage::kRequestPositionBytes);
-  const std::string_view first = cursor.substr(0, split);
-  Page found;
+  const auto precedes = [](const RequestRecord& a, const RequestRecord& b) {
+    return std::tie(a.id.name, a.dot) < std::tie(b.id.name, b.dot);
+  };
+  // The first records of all generations. One more than the limit shows that another page follows.
+  std::vector<RequestRecord> first;
   for (const std::uint64_t number : generations_with(generations_, std::nullopt)) {
-    const std::string prefix = cursor_prefix(number);
-    if (prefix < first) continue;
-    bool has_more = false;
-    const std::string_view after = prefix == first ? cursor.substr(split) : "";
-    const absl::Status status = request_table(partition_, number)
-                                    .visit_after(view, after, [&](const RequestRecord& request) {
-                                      has_more = found.requests.size() == limit;
-                                      if (has_more) return false;
-                                      found.requests.push_back(request);
-                                      if (found.requests.size() == limit)
-                                        found.cursor = prefix + position_of_request(request);
-                                      return true;
-                                    });
+    const std::size_t earlier = first.size();
+    const auto add = [&](const RequestRecord& request) {
+      if (earlier > limit && precedes(first[limit], request)) return false;
+      first.push_back(request);
+      return first.size() - earlier <= limit;
+    };
+    const absl::Status status = request_table(partition_, number).visit_after(view, cursor, add);
     if (!status.ok()) return status;
-    if (has_more) return found;
+    std::inplace_merge(first.begin(), first.begin() + static_cast<std::ptrdiff_t>(earlier),
+                       first.end(), precedes);
+    first.resize(std::min(first.size(), limit + 1));
   }
-  found.cursor.clear();
+  Page found{std::move(first), ""};
+  if (found.requests.size() > limit) {
+    found.requests.pop_back();
+    found.cursor = position_of_request(found.requests.back());
+  }
   return found;
 }
 

@@ -193,6 +193,21 @@ TEST_F(RequestIndexTest, IdsThatAReplicaLacksAreKeptAsFarAsThereIsRoom) {
   EXPECT_EQ(stored_keys(), 0U);
 }
 
+TEST_F(RequestIndexTest, ASlowTransferEndsAlthoughKeptIdsMoveToNewerGenerations) {
+  add(1, 30);
+  stable_to_ = 0;
+  std::set<Dot> sent;
+  std::string cursor;
+  do {
+    const RequestIndex::Page page = index_.page(view(), cursor, 4).value();
+    for (const storage::RequestRecord& each : page.requests)
+      ASSERT_TRUE(sent.insert(each.dot).second);
+    cursor = page.cursor;
+    maintain_after(kWindowMs);
+  } while (!cursor.empty());
+  EXPECT_EQ(sent.size(), 30U);
+}
+
 TEST_F(RequestIndexTest, AClockThatWasFarAheadDoesNotKeepIdsForLonger) {
   add(1, 1);
   maintain_after(1'000'000);
