@@ -14,6 +14,7 @@ using Reason = election::Resignation::Reason;
 // After a start, all that are there have connected by then.
 constexpr std::int64_t kMeetMs = 1000;
 constexpr std::int64_t kAskAgainMs = 100;
+constexpr std::int64_t kCheckRivalsMs = 500;
 constexpr std::int64_t kThroughMs = 200;
 // An owner that has not stood for election by then has declined after all.
 constexpr std::int64_t kReturningMs = 1000;
@@ -471,6 +472,8 @@ bool Election::gives_way(const State& state, NodeIndex other, std::int64_t term)
 void Election::on_message(Step& step, NodeIndex from, Partition partition,
                           const ElectionMessage& message, Here here) {
   State& state = states_[partition];
+  if (std::holds_alternative<election::Resignation>(message.body))
+    possible_rivals_.erase({partition, from});
   if (!peer_states_.is_near(from) && !std::holds_alternative<election::Check>(message.body)) {
     on_far_message(step, from, partition, state, message.body);
   } else if (const auto* announcement = std::get_if<election::Announcement>(&message.body)) {
@@ -623,6 +626,8 @@ void Election::on_peer_up(Step& step, NodeIndex peer) {
     if (state.primary != self()) continue;
     if (!state.is_asking) {
       say(step, {peer}, partition, election::Announcement{state.term});
+      possible_rivals_.emplace(partition, peer);
+      check_rivals_at_ = std::min(check_rivals_at_, after_ms(step.now.mono, kCheckRivalsMs));
       if (state.needs.contains(peer)) asking_.insert(partition);  // It may have lost those writes.
       // If the answer says that the peer has disk space, this node hands over.
       if (is_low_on_disk_) say(step, {peer}, partition, election::Check{});
@@ -661,7 +666,21 @@ void Election::on_new_ring(Step& step) {
   }
 }
 
+// Two primaries announce themselves when they connect, but both messages can be lost. So a primary
+// asks each such replica until it answers that it is no primary.
+void Election::check_for_rivals(Step& step) {
+  std::erase_if(possible_rivals_, [&](const auto& each) {
+    const auto [partition, peer] = each;
+    return !is_here(partition) || !peer_states_.is_up(peer) || older_.contains(peer) ||
+           !peer_states_.is_near(peer) || !peer_states_.ring.is_replica(partition, peer);
+  });
+  for (const auto& [partition, peer] : possible_rivals_)
+    say(step, {peer}, partition, election::Check{});
+  check_rivals_at_ = possible_rivals_.empty() ? kNever : after_ms(step.now.mono, kCheckRivalsMs);
+}
+
 void Election::tick(Step& step) {
+  if (check_rivals_at_ <= step.now.mono) check_for_rivals(step);
   if (meets_until_ == kNever) meets_until_ = after_ms(step.now.mono, kMeetMs);
   for (const Partition partition : std::set<Partition>(asking_)) {
     State& state = states_[partition];
@@ -674,7 +693,7 @@ void Election::tick(Step& step) {
 }
 
 Instant Election::next_deadline() const {
-  Instant next = kNever;
+  Instant next = check_rivals_at_;
   for (const Partition partition : asking_)
     next = std::min(next, after_ms(states_.at(partition).asked_at, kAskAgainMs));
   return next;

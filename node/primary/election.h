@@ -177,6 +177,7 @@ class Election {
   void on_resignation(Step& step, NodeIndex from, Partition partition, State& state,
                       const election::Resignation& resigned, Here here);
   void answer_for(Step& step, NodeIndex peer);
+  void check_for_rivals(Step& step);
 
   const PeerStates& peer_states_;
   const Replicas& replicas_;
@@ -188,6 +189,9 @@ class Election {
   std::set<NodeIndex> leaving_;      // have said that they are about to stop
   std::set<NodeIndex> low_on_disk_;  // have said that they are short of disk space
   std::set<NodeIndex> older_;
+  // Replicas that have connected while this node was the primary, and may be primaries too.
+  std::set<std::pair<Partition, NodeIndex>> possible_rivals_;
+  Instant check_rivals_at_ = kNever;
   std::map<NodeIndex, Instant> back_by_;  // of broken connections, if both nodes run
   Instant meets_until_ = kNever;          // set in the first turn
   Instant alone_from_{};                  // till then a broken connection may be made again

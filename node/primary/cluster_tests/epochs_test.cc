@@ -214,6 +214,25 @@ TEST_F(Fencing, TwoPrimariesThatShareOnlyAVoterSettleOnOne) {
   expect_each_number_once();
 }
 
+TEST_F(Fencing, TwoPrimariesSettleOnOneAlthoughTheirAnnouncementsAreLost) {
+  const std::size_t old = start();
+  cluster_.network().isolate(old);
+  cluster_.run_for(100);
+  ASSERT_EQ(run((old + 1) % 3, {"SET", "k", "v"}, Level::kOne), "OK");
+  cluster_.network().heal_all();
+  for (const bool is_blocked : {true, false}) {
+    for (const std::size_t other : {(old + 1) % 3, (old + 2) % 3}) {
+      cluster_.network().block(old, other, is_blocked);
+      cluster_.network().block(other, old, is_blocked);
+    }
+    cluster_.run_for(1200);
+    std::size_t primaries = 0;
+    for (std::size_t node = 0; node < 3; ++node)
+      primaries += cluster_.inspect().status(node).redis_homes;
+    EXPECT_EQ(primaries, is_blocked ? 2U : 1U);
+  }
+}
+
 TEST_F(Fencing, LowDisksStillServeReadsAndDeletesAfterAFailover) {
   const std::size_t old = start();
   for (std::size_t node = 0; node < 3; ++node) cluster_.nodes().set_low_disk(node, "disk full");
