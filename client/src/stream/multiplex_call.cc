@@ -29,7 +29,7 @@ MultiplexCall::MultiplexCall(const Node::Stubs& connection, grpc::CompletionQueu
                              Completions& completions)
     : queue_(queue), completions_(completions) {
   connection.add_login(context_);
-  rpc_ = connection.key_value->AsyncMultiplex(&context_, &queue_, expect(started_));
+  rpc_ = connection.key_value->AsyncMultiplex(&context_, &queue_, expect(read_due_));
   set_alarm(opened_ + kStreamSilence);
 }
 
@@ -138,7 +138,9 @@ void MultiplexCall::on_read(bool ok) {
     fail_above(last, last, "the node is shutting down");
     retire();
   }
-  read_next(true);
+  // A read makes gRPC send a window update, which would wake the node for nothing. So the callers may
+  // send their next operations first, and the node receives both together.
+  read_alarm_.Set(&queue_, gpr_inf_past(GPR_CLOCK_MONOTONIC), expect(read_due_));
 }
 
 // After a failed write, results may still be waiting to be read. The read that follows them fails.

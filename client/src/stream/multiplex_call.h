@@ -97,11 +97,12 @@ class MultiplexCall {
   grpc::Status status_;
   bool is_writing_ = false;
   bool is_over_ = false;  // gRPC has delivered the status.
+  grpc::Alarm read_alarm_;
   grpc::Alarm alarm_;
   Clock::time_point alarm_at_{};
 
   int pending_events_ = 0;
-  QueueEvent started_ = event_for(&MultiplexCall::read_next);
+  QueueEvent read_due_ = event_for(&MultiplexCall::read_next);
   QueueEvent read_ = event_for(&MultiplexCall::on_read);
   QueueEvent written_ = event_for(&MultiplexCall::on_written);
   QueueEvent finished_ = event_for(&MultiplexCall::on_finished);
