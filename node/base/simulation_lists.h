@@ -75,6 +75,8 @@
   X(kTransferRaced, "a version arrived that a full transfer had shown to be gone")               \
   X(kCoordinatorBehind, "a pre-write query found a version that the coordinator lacked")         \
   X(kConditionNotMet, "a put was refused, for it was to be the first and the key had a value")   \
+  X(kRenewed, "a touch copied a value with a new TTL")                                           \
+  X(kWindowJoined, "a new sum of a counter took the expiry of another")                          \
   X(kExistsAlready, "a put was refused, for the first write had won")                            \
   X(kExpiredEmptied, "an expired version that a replica lacked lost its bytes")                  \
   X(kExpiredByMajority, "a majority deleted an expired key after the grace")                     \
@@ -268,6 +270,11 @@
     "in a bucket of policy custom a put supersedes what it was not merged with")                \
   X(kCausalDeleteStays, "a delete leaves a marker where none belongs")                          \
   X(kExtremeForgets, "a smaller number that is put replaces the greatest")                      \
+  X(kRenewalTakesNewTime, "a touch is ordered like a put of the value that it has found")       \
+  X(kRenewalUnasked, "a touch goes by what its own replica holds")                              \
+  X(kWindowExtended, "each write of a counter, max or min begins its TTL again")                \
+  X(kWindowUnasked, "an increment does not ask other replicas for the key's window")            \
+  X(kEmptyRangeKept, "scans skip a range that was empty, although a key was stored there")      \
   X(kCounterTakesAll, "an addition takes over the sums of other actors")                        \
   X(kRegisterKeepsSeen, "a put to a register leaves the values that its replica has seen")      \
   X(kCounterLeavesGaps, "an addition supersedes only the version before it")                    \

@@ -26,13 +26,14 @@ absl::Status check_counter_delete(const Replica& replica, const storage::View& v
 
 }  // namespace
 
-// A condition has been decided on the versions of a majority. At ONE nobody else is asked.
+// A condition has been decided on the versions of a majority. At ONE nobody else is asked. A touch
+// is meant to lose to other writes.
 bool may_be_superseded(const ClientWrite& write) {
   if (KV_PLANTED(kOutdoneByClock)) return false;
   const Policy& policy = storage::policy_of(write.key);
   const bool has_time = write.value.has_value() || policy.is_ordered();
   return write.level != Level::kOne && write.condition == Condition::kAlways &&
-         policy.latest_wins() && has_time;
+         policy.latest_wins() && has_time && !write.renews;
 }
 
 absl::StatusOr<Version> PendingWrites::issue(Step& step, ClientWrite& write,
@@ -42,7 +43,7 @@ absl::StatusOr<Version> PendingWrites::issue(Step& step, ClientWrite& write,
   const absl::Status exact = check_counter_delete(replica, step.tx.view, write, observed);
   if (!exact.ok()) return exact;
   Clock seen_elsewhere;
-  if (!write.session.empty() && !write.token.has_value() &&
+  if (!write.session.empty() && !write.token.has_value() && !write.renews &&
       storage::policy_of(write.key).is_ordered())
     seen_elsewhere = write.session.minus(replica.clock());
   KeyWrite& taken = write;
@@ -203,7 +204,8 @@ void PendingWrites::on_exchanged(Step& step, NodeIndex node, const Replica& here
     const Version* const latest = object.ok() ? latest_of(object->versions) : nullptr;
     if (latest == nullptr || !stated.contains(latest->dot)) return false;
     // What one node writes is in the order in which it does so.
-    return latest->dot.actor == dot.actor && latest->dot.counter >= dot.counter;
+    const Dot origin = origin_of(*latest);
+    return origin.actor == dot.actor && origin.counter >= dot.counter;
   };
   const PeerClock& known = here.peers().at(node);
   confirm(step, node, here.partition(), known.applied, false, stands);
@@ -248,12 +250,13 @@ bool PendingWrites::is_in_order(Step& step, PendingReorder reorder) {
   const Version* const latest = object.ok() ? latest_of(object->versions) : nullptr;
   if (latest == nullptr || is_skewed_for(peer_states_, step.now, superseded.again->key))
     return false;
-  const bool is_replaced = !dots_of(*object).contains(lost.dot) &&
-                           !here->second.conflicts().has_lost_to(lost.dot, latest->dot);
-  if (is_replaced && reorder.replaced_by != latest->dot) {
+  const Dot origin = origin_of(*latest);
+  const bool is_replaced = !dots_of(*object).contains(lost.dot) && origin != lost.dot &&
+                           !here->second.conflicts().has_lost_to(lost.dot, origin);
+  if (is_replaced && reorder.replaced_by != origin) {
     KV_MARK(kOrderWaits);
-    reorder.replaced_by = latest->dot;
-    reorder.is_in_order = is_earlier({lost.to, lost.hlc, {}, {}}, *latest);
+    reorder.replaced_by = origin;
+    reorder.is_in_order = is_earlier({lost.to, lost.hlc, {}, {}}, {origin, latest->hlc, {}, {}});
     reorders_.push_back(reorder);
     return false;
   }

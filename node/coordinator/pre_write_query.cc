@@ -25,21 +25,27 @@ std::int64_t query_time_us(std::int64_t left_us, bool is_far) {
 
 // Whether the write supersedes all that the key holds, rather than what a token names.
 bool replaces_all(const KeyWrite& write, const Policy& policy) {
+  if (write.renews) return false;
   if (!write.value.has_value()) return !write.token.has_value();
   if (policy.takes_numbers()) return !policy.adds();
   return policy.first_wins() || (!write.token.has_value() && !policy.any_order());
 }
 
 // Whether the write stores something that is computed from the current values: the reset of a
-// counter, or the best number of a max or min.
+// counter or the end of its window, the best number of a max or min, or a renewal.
 bool needs_values(const KeyWrite& write, const Policy& policy) {
+  bool joins_window = policy.adds() && write.ttl_ms > 0;
+  if (KV_PLANTED(kWindowUnasked)) joins_window = false;
+  if (write.renews || joins_window) return true;
   return policy.takes_numbers() && policy.adds() != write.value.has_value();
 }
 
 // Whether a lagging replica would give the write another effect, conditions aside. Under an ordered
-// policy the timestamp alone decides. Puts of a Redis key's leaves come from imports, and merge.
+// policy the timestamp alone decides, except for a touch.
+// Puts of a Redis key's leaves come from imports, and merge.
 bool depends_on_state(const KeyWrite& write, const Policy& policy) {
-  if (policy.is_ordered()) return false;
+  if (KV_PLANTED(kRenewalUnasked) && write.renews) return false;
+  if (policy.is_ordered()) return write.renews;
   if (write.value.has_value() &&
       (policy.first_wins() || PolicyKind{write.key.front()} == PolicyKind::kRedis))
     return false;
@@ -97,6 +103,17 @@ absl::StatusOr<WriteAnswer> answer_query(const Replica& replica, const storage::
   return answer;
 }
 
+std::optional<Repair> repair_for(const Replica& replica, const storage::View& view,
+                                 const WriteQuery& query, const WriteAnswer& answer) {
+  if (!query.repair_beyond.has_value() || query.repair_beyond->covers(answer.versions) ||
+      !replica.is_in_sync())
+    return std::nullopt;
+  auto object = replica.read(view, query.key);
+  if (!object.ok() || object->versions.empty()) return std::nullopt;
+  object->context.join(replica.clock());
+  return Repair{query.key, std::move(object->versions.front()), std::move(object->context)};
+}
+
 PreWriteQuery::PreWriteQuery(const PeerStates& peer_states, const Replica& here,
                              const ClientWrite& write, Instant now)
     : peer_states_(&peer_states), partition_(write.partition), level_(write.level) {
@@ -111,6 +128,7 @@ PreWriteQuery::PreWriteQuery(const PeerStates& peer_states, const Replica& here,
     if (KV_PLANTED(kConditionUnasked)) required_ = wanted_ = 0;
   }
   message_.wants_state = required_ > 0 || wanted_ > 0 || !required_dots_.empty();
+  if (write.renews && message_.wants_state) message_.repair_beyond = here.clock();
 
   // A first attempt that waits for answers can be overtaken by its own retry. It must notice that,
   // or it would replace what its client has written since.
@@ -173,7 +191,7 @@ void PreWriteQuery::on_answer(const Replica& here, NodeIndex from, const WriteAn
   if (!message_.wants_state) return;
   const bool is_ahead = !here.clock().covers(answer.versions);
   if (is_ahead) KV_MARK(kCoordinatorBehind);
-  if (answer.state.has_value())
+  if (answer.state.has_value() && !(is_ahead && message_.repair_beyond.has_value()))
     states_[from] = *answer.state;
   else if (is_ahead)
     peer_ahead_ = from;
@@ -229,6 +247,12 @@ absl::StatusOr<std::optional<ObservedKey>> PreWriteQuery::observe(const Replica&
   if (replaces_all(write, policy)) {
     observed.superseded = std::move(joined.context);
     if (has_session) observed.superseded.join(write.session);
+  } else if (policy.adds() && write.value.has_value()) {
+    // If a delete elsewhere has taken this actor's sum, the new sum must not stand beside it here.
+    for (const Version& sum : stored->versions)
+      if (is_value(sum) && sum.dot.actor == here.actor() &&
+          !dots_of(observed.object).contains(sum.dot))
+        observed.superseded.add(sum.dot);
   }
   return observed;
 }

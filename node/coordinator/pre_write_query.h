@@ -29,6 +29,11 @@ namespace kv {
 absl::StatusOr<WriteAnswer> answer_query(const Replica& replica, const storage::View& view,
                                          const WriteQuery& query);
 
+// Returns the version that the coordinator of a touch lacks, if the `answer` to its query names one.
+// A touch copies only what its own replica holds, so that it cannot outlive a delete's tombstone.
+std::optional<Repair> repair_for(const Replica& replica, const storage::View& view,
+                                 const WriteQuery& query, const WriteAnswer& answer);
+
 // The query for one write: whom it asks, when the answers suffice, and what they say together.
 // In all methods, `here` is the coordinator's own replica of the write's partition.
 class PreWriteQuery {
@@ -55,7 +60,8 @@ class PreWriteQuery {
   // False if the verdict is kWrite only because the time to wait for further answers has run out.
   bool has_wanted_answers(const Replica& here) const;
 
-  // A node of an older release that holds versions which are not here. It does not describe them.
+  // A node that holds versions which are not here. Either it is too old to describe them, or a touch
+  // needs their values.
   NodeIndex peer_ahead() const { return peer_ahead_.value(); }
 
   // The greatest timestamp in the answers. The write must get a greater one.

@@ -54,6 +54,18 @@ std::size_t bytes_of_values(const std::vector<Item>& items) {
 // True if a get returns the stored object as it is. What is visible of a Redis key depends on others.
 bool is_plain_key(std::string_view key) { return !layout::is_redis(key); }
 
+// Reads one replica's answer to a scan, for this node or for a peer.
+template <typename Scan>
+absl::Status read_for_scan(const Replica& replica, const Step& step, std::string_view from,
+                           const Scan& scan, std::vector<Item>& items, bool& more) {
+  // The first byte of a key is its policy.
+  if (!from.empty() && is_plain_key(from) && scan.end.starts_with(from.front()))
+    return replica.scan(step.tx.view, from, scan.end, scan.max_items, scan.max_bytes, items, more,
+                        scan.is_reverse);
+  return read_visible_range(keyspace_of(replica), step.tx.view, step.now.wall, from, scan.end,
+                            scan.max_items, scan.max_bytes, items, more);
+}
+
 // Adds the joined object to the reply of a get.
 void add_item(ClientReadReply& reply, const Transaction& tx, std::string key, Joined joined,
               const Policy& policy) {
@@ -152,7 +164,8 @@ void Reads::start(Step& step, ClientScan scan) {
                .max_items = scan.max_items,
                .max_bytes = scan.max_bytes,
                .to_take = std::move(to_take),
-               .from_one_replica = scan.from_one_replica});
+               .from_one_replica = scan.from_one_replica,
+               .is_reverse = scan.is_reverse});
 }
 
 std::vector<NodeIndex> Reads::askable(Partition partition, Level level, Instant now) const {
@@ -457,7 +470,8 @@ void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeI
                          pending.to_take.has_value() ? SnapshotUse::kPrepare : SnapshotUse::kNone,
                          0,
                          {},
-                         limit});
+                         limit,
+                         pending.is_reverse});
   else
     step.effects.send(node, pending.partition,
                       ReadRequest{request, pending.key, limit, pending.local_state});
@@ -474,9 +488,7 @@ void Reads::ask_here(Step& step, Pending& pending) {
                 replica.state().reserved};
   absl::Status status;
   if (pending.is_scan) {
-    status = read_visible_range(keyspace_of(replica), step.tx.view, step.now.wall, pending.key,
-                                pending.end, pending.max_items, pending.max_bytes, answer.items,
-                                answer.more);
+    status = read_for_scan(replica, step, pending.key, pending, answer.items, answer.more);
   } else {
     auto object =
         pending.read_ahead.has_value()
@@ -559,9 +571,8 @@ void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
     reply.state = SnapshotState::kReady;
     reply.reserved = it->second.state().reserved;
   }
-  const absl::Status status = read_visible_range(
-      keyspace_of(it->second), step.tx.view, step.now.wall, request.from, request.end,
-      request.max_items, request.max_bytes, reply.items, reply.more);
+  const absl::Status status =
+      read_for_scan(it->second, step, request.from, request, reply.items, reply.more);
   const std::size_t bytes = bytes_of_values(reply.items);
   if (request.withhold_above != 0 && bytes > request.withhold_above)
     reply = {.request = request.request, .items = {}, .clock = {}, .withheld_bytes = bytes};
@@ -761,7 +772,7 @@ bool Reads::join_chunks(Pending& pending, WallMs now, ClientReadReply& reply) co
         answers, [&](const ScanAnswer& answer) { return answer.clock->covers(*pending.required); });
     if (complete != answers.end()) answers = {*complete};
   }
-  join_scan(answers, now, reply, merge_strings_);
+  join_scan(answers, now, reply, merge_strings_, pending.is_reverse);
   return reply.agreed || !pending.from_one_replica;
 }
 

@@ -130,6 +130,7 @@ class Reads {
     std::uint32_t max_bytes = 0;
     std::optional<ClientScan> to_take{};  // The snapshot that this read prepares.
     bool from_one_replica = false;
+    bool is_reverse = false;
     // With from_one_replica: the joined clocks of the first answers, which that replica must cover.
     std::optional<Clock> required{};
     std::int64_t catch_up_ms = 0;        // How long the read last waited for such a replica.

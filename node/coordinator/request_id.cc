@@ -36,7 +36,10 @@ absl::StatusOr<std::optional<RequestId>> checked_request_id(std::string_view id,
   append_field(asked, id);
   const std::uint64_t name = stable_hash(asked);
   append_field(asked, absl::StrCat(write.value.has_value() ? stable_hash(*write.value) : 0));
-  append_field(asked, write.adds ? "add" : write.value.has_value() ? "value" : "delete");
+  append_field(asked, write.renews              ? "touch"
+                      : write.adds              ? "add"
+                      : write.value.has_value() ? "value"
+                                                : "delete");
   // What is left until a given time is less with each attempt.
   append_field(asked, absl::StrCat(write.expires_ms != 0 ? write.expires_ms : write.ttl_ms));
   append_field(asked, absl::StrCat(static_cast<int>(write.condition)));

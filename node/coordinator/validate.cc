@@ -125,11 +125,9 @@ absl::Status check_ttl(std::uint64_t ttl_ms, PolicyKind kind) {
   if (ttl_ms > static_cast<std::uint64_t>(kMaxTtlMs))
     return absl::InvalidArgumentError(
         absl::StrCat("TTL of ", ttl_ms, " ms; the limit is ", kMaxTtlMs));
-  if (ttl_ms > 0 && !policy(kind).values_expire())
-    return absl::InvalidArgumentError(absl::StrCat(
-        "a TTL is not allowed in a bucket of policy ", std::string(policy(kind).name()),
-        ", because each value combines several writes. The policies ",
-        enumerated(policies_that(&PolicyEntry::values_expire)), " allow one"));
+  if (ttl_ms > 0 && kind == PolicyKind::kRedis)
+    return absl::InvalidArgumentError(
+        "a TTL is not allowed for a whole Redis database; give its keys one with SET or EXPIRE");
   return absl::OkStatus();
 }
 

@@ -84,7 +84,7 @@ TEST(Validate, TimesToLiveAreBoundedAndForThePoliciesThatTakeThem) {
     EXPECT_TRUE(check_ttl(kMaxTtlMs, kind).ok());
   EXPECT_EQ(refusal(check_ttl(kMaxTtlMs + 1, PolicyKind::kLww)),
             "TTL of 3153600000001 ms; the limit is 3153600000000");
-  EXPECT_NE(refusal(check_ttl(1, PolicyKind::kMax)), "");
+  EXPECT_NE(refusal(check_ttl(1, PolicyKind::kRedis)), "");
 }
 
 }  // namespace

@@ -43,7 +43,9 @@ void WriteReplies::reject_failed(Step& step, const WriteTask& write,
   if (is_refusal(why.code())) return reject(step, write, why.code(), std::string(why.message()));
   step.effects.warnings.push_back(absl::StrCat("write: ", why.ToString()));
   reject(step, write,
-         absl::IsDataLoss(why) ? absl::StatusCode::kUnavailable : absl::StatusCode::kInternal,
+         absl::IsDataLoss(why) || (write.renews && absl::IsUnavailable(why))
+             ? absl::StatusCode::kUnavailable
+             : absl::StatusCode::kInternal,
          absl::StrCat("the replica could not read the key or its request id: ", why.message()));
 }
 

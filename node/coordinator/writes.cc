@@ -17,7 +17,9 @@ constexpr std::int64_t kCatchUpUs = 5'000;
 
 // True if the write is decided by a value of which only this node's clock says that it has expired.
 bool turns_on_expiry(const Replica& replica, const Transaction& tx, const KeyWrite& write) {
-  if (write.condition == Condition::kAlways && !storage::policy_of(write.key).first_wins())
+  const Policy& policy = storage::policy_of(write.key);
+  const bool has_window = policy.takes_numbers() && write.ttl_ms > 0;
+  if (write.condition == Condition::kAlways && !policy.first_wins() && !write.renews && !has_window)
     return false;
   const auto object = replica.read(tx.view, write.key);
   return object.ok() && std::ranges::any_of(object->versions, [&](const Version& version) {
@@ -211,10 +213,11 @@ void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
     return;  // It will be asked again.
   auto reply = answer_query(here->second, step.tx.view, query);
   // No answer after a read error: the coordinator must not take corruption for absence.
-  if (reply.ok())
-    step.effects.send(from, partition, *std::move(reply));
-  else
-    step.effects.warnings.push_back(absl::StrCat("request: ", reply.status().ToString()));
+  if (!reply.ok())
+    return step.effects.warnings.push_back(absl::StrCat("request: ", reply.status().ToString()));
+  if (auto repair = repair_for(here->second, step.tx.view, query, *reply); repair.has_value())
+    step.effects.send(from, partition, *std::move(repair));
+  step.effects.send(from, partition, *std::move(reply));
 }
 
 void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answer) {
@@ -332,12 +335,15 @@ void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   if (it->second.is_corrupt()) return replies_.reject_corrupt(step, write);
   if (it->second.transactional().is_paused(write.key))
     return await_installation(step, std::move(write));
-  bool can_decide = write.condition == Condition::kAlways || it->second.is_in_sync();
+  bool can_decide =
+      (write.condition == Condition::kAlways && !write.renews) || it->second.is_in_sync();
   if (KV_PLANTED(kUnfitServes)) can_decide = true;
   if (!can_decide)
-    return replies_.reject(step, write, absl::StatusCode::kUnavailable,
-                           absl::StrCat("the replica at ", peer_states_.being_rebuilt(),
-                                        ", so it cannot tell whether the condition holds"));
+    return replies_.reject(
+        step, write, absl::StatusCode::kUnavailable,
+        absl::StrCat("the replica at ", peer_states_.being_rebuilt(),
+                     ", so it cannot tell whether ",
+                     write.renews ? "the key has a value" : "the condition holds"));
   if (write.request.has_value() && it->second.requests().size() >= request_limits_.most) {
     KV_MARK(kRequestsFull);
     return replies_.reject(

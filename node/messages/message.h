@@ -193,6 +193,7 @@ struct KeyWrite {
   Hlc expired_before{};  // The writer knows that versions with earlier timestamps have expired.
   Attempt attempt{};     // Of `request`. The coordinator sets it, so it is not forwarded either.
   bool is_restored = false;  // A sibling from a backup, for which kRestoredSiblingLimits hold.
+  bool renews = false;  // A touch: `value` is empty, and the key's current value gets the new TTL.
   bool operator==(const KeyWrite&) const = default;
 };
 
@@ -242,6 +243,8 @@ struct WriteQuery {
   std::string key;  // in storage; which time must a write of it be after? Empty: it is not asked
   bool wants_state = false;              // the answer is to have a QueriedKey
   std::optional<OrderQuestion> order{};  // from format 4 on; it needs `id` and `key`
+  // Of a touch: the coordinator's clock. A version that it lacks is sent as a Repair, before the answer.
+  std::optional<Clock> repair_beyond{};
   bool operator==(const WriteQuery&) const = default;
 };
 
@@ -291,6 +294,7 @@ struct ScanChunkRequest {
   std::uint64_t snapshot = 0;        // to read or release
   Clock needs{};                     // what the one to take must have
   std::uint64_t withhold_above = 0;  // as in ReadRequest; the last item may exceed max_bytes
+  bool is_reverse = false;
   bool operator==(const ScanChunkRequest&) const = default;
 };
 

@@ -134,6 +134,7 @@ void encode_write(const KeyWrite& write, Record::ForwardRequest* record) {
   record->set_ttl_ms(write.ttl_ms);
   record->set_expires_ms(write.expires_ms);
   record->set_bulk(write.is_bulk);
+  record->set_renews(write.renews);
   record->set_restored(write.is_restored);
   record->set_after(write.after.bits);
   if (write.request.has_value()) encode_id(*write.request, record->mutable_request_id());
@@ -172,6 +173,7 @@ void encode(const ScanChunkRequest& request, Record& out) {
   record->set_use(static_cast<std::uint32_t>(request.use));
   record->set_snapshot(request.snapshot);
   record->set_withhold_above(request.withhold_above);
+  record->set_reverse(request.is_reverse);
   if (!request.needs.empty()) encode_clock(request.needs, record->mutable_needs());
 }
 
@@ -199,6 +201,8 @@ void encode(const WriteQuery& query, Record& out) {
   if (query.id.has_value()) encode_id(*query.id, out.mutable_write_query()->mutable_id());
   out.mutable_write_query()->set_key(query.key);
   out.mutable_write_query()->set_wants_state(query.wants_state);
+  if (query.repair_beyond.has_value())
+    encode_clock(*query.repair_beyond, out.mutable_write_query()->mutable_repair_beyond());
   if (!query.order.has_value()) return;
   out.mutable_write_query()->set_attempt_actor(query.order->attempt.actor.id);
   out.mutable_write_query()->set_attempt_counter(query.order->attempt.counter);
@@ -625,13 +629,16 @@ ForwardRequest decode(Reader& in, const Record::ForwardRequest& record) {
   write.durability = in.choice(record.durability(), Durability::kDisk);
   in.require(record.timeout_ms() <= kMaxDeadlineMs, "forward: timeout out of range");
   request.timeout_ms = record.timeout_ms();
-  write.condition = in.choice(record.condition(), Condition::kCurrent);
+  write.condition = in.choice(record.condition(), Condition::kPresent);
   in.require(record.ttl_ms() >= 0 && record.ttl_ms() <= kMaxTtlMs, "ttl out of range");
   write.ttl_ms = record.ttl_ms();
   in.require(record.expires_ms() >= 0 && record.expires_ms() <= kMaxExpiresMs,
              "expiry out of range");
   write.expires_ms = record.expires_ms();
   write.is_bulk = record.bulk();
+  write.renews = record.renews();
+  in.require(!write.renews || (write.value.has_value() && write.ttl_ms > 0),
+             "forward: a touch without a TTL");
   write.is_restored = record.restored();
   write.after = in.hlc(record.after());
   if (record.has_request_id()) write.request = decode_id(record.request_id());
@@ -663,6 +670,7 @@ ScanChunkRequest decode(Reader& in, const Record::ScanChunkRequest& record) {
   if (record.use() != 0) request.use = in.choice(record.use(), SnapshotUse::kTakeAtPrimary);
   request.snapshot = record.snapshot();
   request.withhold_above = record.withhold_above();
+  request.is_reverse = record.reverse();
   if (record.has_needs()) request.needs = in.clock(record.needs());
   return request;
 }
@@ -690,6 +698,7 @@ WriteQuery decode(Reader& in, const Record::WriteQuery& record) {
   WriteQuery query{record.request(), {}, {}, record.wants_state()};
   if (record.has_id()) query.id = decode_id(record.id());
   if (!record.key().empty()) query.key = in.key(record.key());
+  if (record.has_repair_beyond()) query.repair_beyond = in.clock(record.repair_beyond());
   if (record.attempt_actor() != 0)
     query.order = OrderQuestion{in.dot(record.attempt_actor(), record.attempt_counter()),
                                 in.attempt(record.retry())};

@@ -55,6 +55,7 @@ struct ClientScan {
   // If the replicas' answers differ, do not join them key by key. Use the answer of one replica that
   // has processed the writes of all of them, and wait for one if necessary.
   bool from_one_replica = false;
+  bool is_reverse = false;  // Begins at `end`. Not with a snapshot, and not of Redis keys.
 };
 
 // A command of a Redis client about one key, or about those of one partition; node/redis/table/commands.h

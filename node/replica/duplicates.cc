@@ -62,6 +62,14 @@ bool holds_only(const Object& counter, Dot addition, std::int64_t amount) {
   });
 }
 
+// Returns when the sum expires in which the addition counts, or nullopt if it counts in none.
+std::optional<WallMs> window_of(const Object& counter, Dot addition) {
+  if (!counts(counter.versions, addition)) return std::nullopt;
+  for (const Version& version : counter.versions)
+    if (counts({version}, addition) && !is_emptied(version)) return version.expires;
+  return std::nullopt;
+}
+
 }  // namespace
 
 absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
@@ -108,7 +116,8 @@ const Version* hidden_by_late_attempt(const IncomingRequests& requests, const Ob
   const Version* latest = latest_of(joined.versions);
   const bool is_undone =
       std::any_of(requests.late.begin(), requests.late.end(), [&](const auto& attempt) {
-        return attempt.first == latest->dot && attempt.second < was.hlc;
+        return attempt.first == origin_of(*latest) && attempt.first != origin_of(was) &&
+               attempt.second < was.hlc;
       });
   if (KV_PLANTED(kLaterAttemptCounts)) return nullptr;
   return is_undone ? &was : nullptr;
@@ -153,14 +162,17 @@ void Corrector::undo(StoredRequest own, const RequestIndex& index, storage::Writ
   const std::string negative = absl::StrCat(-added);  // see checked_request_id
   if (KV_PLANTED(kDuplicateTakenAgain)) own.amount = added;
   index.update(batch, own);
+  std::optional<WallMs> window = window_of(object_, own.dot);
+  const bool is_deleted = !window.has_value();
   // If a delete has reset this attempt, the other attempt's amount must go as well.
-  bool is_elsewhere =
-      std::any_of(requests_.also_own.begin(), requests_.also_own.end(), [&](const auto& dots) {
-        return dots.first == own.dot && counts(object_.versions, dots.second);
-      });
-  if (KV_PLANTED(kDeleteTakesOneAttempt)) is_elsewhere = false;
-  const bool is_deleted = !counts(object_.versions, own.dot);
-  if (is_deleted && !is_elsewhere) return;
+  for (const auto& [mine, other] : requests_.also_own)
+    if (mine == own.dot && !window.has_value()) window = window_of(object_, other);
+  if (KV_PLANTED(kDeleteTakesOneAttempt) && is_deleted) return;
+  if (!window.has_value()) return;
+  // Without a reset, this attempt may just have expired. The other one then counts in its own window.
+  if (is_deleted && window->ms != 0 &&
+      resets_in(object_.versions)[own.dot.actor].last < own.dot.counter)
+    return;
   // A subtraction would bring a deleted counter back with the value 0.
   const bool deletes_again =
       is_deleted &&
@@ -172,7 +184,9 @@ void Corrector::undo(StoredRequest own, const RequestIndex& index, storage::Writ
   auto change = storage::policy_of(key_).admit(
       object_, next_dot_(), deletes_again ? std::nullopt : std::optional(negative), nullptr);
   if (!change.ok()) return;  // The sum has overflowed 64 bits.
-  const WallMs expires = change->expires;
+  const WallMs expires = change->expires.value_or(WallMs{});
+  // A subtraction must expire together with the amount that it takes back.
+  if (!deletes_again && expires != *window) return;
   issue(*std::move(change), expires);
 }
 

@@ -112,16 +112,25 @@ storage::RequestRecord record_of_latest(const RequestId& id, Dot dot, Hlc hlc,
   return record;
 }
 
-// Resolves the versions by the key's policy, and journals those that an ordered policy drops.
+// Resolves the versions by the key's policy, and journals those that an ordered policy drops. A
+// renewal stands for its original, and is no lost write if the winner's side `has_seen` that.
 void resolve_and_journal(Conflicts& conflicts, Transaction& tx, const std::string& key,
-                         std::vector<Version>& versions) {
+                         std::vector<Version>& versions,
+                         absl::FunctionRef<bool(const Version& renewal)> has_seen) {
   if (versions.size() < 2) return;
   const Policy& policy = storage::policy_of(key);
   // A strict version that loses was built upon, or never confirmed.
   if (!policy.is_ordered() || storage::is_strict(key)) return policy.resolve(versions);
-  const std::vector<Version> all = versions;
+  std::vector<Version> all = versions;
   policy.resolve(versions);
-  conflicts.note(tx, key, all, versions.front());
+  std::erase_if(all, [&](const Version& each) {
+    return is_renewal(each) && each.dot != versions.front().dot && has_seen(each);
+  });
+  for (Version& each : all) {
+    each.dot = origin_of(each);
+    each.renewal = {};
+  }
+  conflicts.note(tx, key, all, *std::ranges::find(all, origin_of(versions.front()), &Version::dot));
 }
 
 // Where readers see one of several concurrent values, journals the others that a write supersedes.
@@ -153,8 +162,8 @@ std::optional<Ack::Lost> find_lost(const Item& item, const Clock& gone,
   if (!storage::policy_of(item.key).latest_wins()) return std::nullopt;
   const Dot came = item.object.versions.front().dot;
   const Version* latest = latest_of(left);
-  if (latest->dot == came || gone.contains(came)) return std::nullopt;
-  return Ack::Lost{came, latest->dot, latest->hlc};
+  if (latest->dot == came || origin_of(*latest) == came || gone.contains(came)) return std::nullopt;
+  return Ack::Lost{came, origin_of(*latest), latest->hlc};
 }
 
 // True if the write simply replaces `before` by a plain record or by nothing, so that a replica with
@@ -226,6 +235,45 @@ void cover_range(std::vector<Item>& items, const std::string& after, const std::
     if (!std::binary_search(items.begin(), items.begin() + sent, item, by_key))
       items.push_back({item.key, {}, {}});
 }
+
+// Appends the objects of one or more ranges to `items`, until it reaches a limit.
+struct RangeReader {
+  Partition partition;
+  std::size_t max_items;
+  std::size_t max_bytes;
+  std::vector<Item>& items;
+  std::uint64_t& io_bytes;
+  std::size_t bytes = 0;
+  std::optional<std::string> stopped_at{};  // The first key that had no room.
+
+  absl::Status read(const storage::View& view, std::string_view from, std::string_view end,
+                    bool is_reverse) {
+    KV_CHECK(max_items > 0, "a range of nothing has no end");
+    const std::string first = storage::object_key(partition, from);
+    const std::string to =
+        end.empty() ? storage::partition_end(partition) : storage::object_key(partition, end);
+    absl::Status corrupt;
+    const storage::Visitor add = [&](std::string_view key, std::string_view value) {
+      key.remove_prefix(sizeof partition.value);
+      if (items.size() >= max_items || (!items.empty() && bytes >= max_bytes)) {
+        stopped_at = key;
+        return false;
+      }
+      io_bytes += value.size();
+      auto object = storage::decode_object(value);
+      if (!object.ok()) {
+        corrupt = object.status();
+        return false;
+      }
+      items.push_back({std::string(key), *std::move(object), {}});
+      bytes += item_bytes(items.back());
+      return true;
+    };
+    const absl::Status status = is_reverse ? view.scan_reverse(Family::kObjects, first, to, add)
+                                           : view.scan(Family::kObjects, first, to, add);
+    return status.ok() ? corrupt : status;
+  }
+};
 
 void advance_covered(PeerClock& peer, const Clock& durable) {
   if (!peer.to_be_covered.has_value() || !durable.covers(peer.to_be_covered->clock)) return;
@@ -330,31 +378,29 @@ absl::StatusOr<Object> Replica::read_uncached(const storage::View& view,
 absl::Status Replica::read_range(const storage::View& view, std::string_view from,
                                  std::string_view end, std::size_t max_items, std::size_t max_bytes,
                                  std::vector<Item>& items, bool& more) const {
-  KV_CHECK(max_items > 0, "a range of nothing has no end");
-  const std::string prefix = storage::partition_prefix(partition_);
-  const std::string first = storage::object_key(partition_, from);
-  const std::string to =
-      end.empty() ? storage::partition_end(partition_) : storage::object_key(partition_, end);
-  more = false;
-  std::size_t bytes = 0;
-  absl::Status corrupt;
-  const absl::Status status =
-      view.scan(Family::kObjects, first, to, [&](std::string_view key, std::string_view value) {
-        if (items.size() >= max_items || (!items.empty() && bytes >= max_bytes)) {
-          more = true;
-          return false;
-        }
-        object_io_bytes_ += value.size();
-        auto object = storage::decode_object(value);
-        if (!object.ok()) {
-          corrupt = object.status();
-          return false;
-        }
-        items.push_back({std::string(key.substr(prefix.size())), *std::move(object), {}});
-        bytes += item_bytes(items.back());
-        return true;
-      });
-  return record_if_corrupt(status.ok() ? corrupt : status);
+  RangeReader reader{partition_, max_items, max_bytes, items, object_io_bytes_};
+  const absl::Status status = reader.read(view, from, end, false);
+  more = reader.stopped_at.has_value();
+  return record_if_corrupt(status);
+}
+
+absl::Status Replica::scan(const storage::View& view, std::string_view from, std::string_view end,
+                           std::size_t max_items, std::size_t max_bytes, std::vector<Item>& items,
+                           bool& more, bool is_reverse) const {
+  RangeReader reader{partition_, max_items, max_bytes, items, object_io_bytes_};
+  std::vector<storage::KeyRange> parts = empty_ranges_.parts_to_read(from, end);
+  if (is_reverse) std::ranges::reverse(parts);
+  for (const storage::KeyRange& part : parts) {
+    const absl::Status status = reader.read(view, part.from, part.end, is_reverse);
+    if (!status.ok()) return record_if_corrupt(status);
+    if (reader.stopped_at.has_value()) break;
+  }
+  more = reader.stopped_at.has_value();
+  if (more && is_reverse)
+    empty_ranges_.on_scanned(storage::next_key(*reader.stopped_at), end, items);
+  else
+    empty_ranges_.on_scanned(from, more ? std::string_view(*reader.stopped_at) : end, items);
+  return absl::OkStatus();
 }
 
 // ---- The commit path ----------------------------------------------------------------------------
@@ -382,10 +428,13 @@ CopyHint Replica::commit(Transaction& tx, const ObjectChange& change) {
   if (recount(state_.live_keys, was_live, is_live)) request_flush();
 
   object_io_bytes_ += change.record.size();
-  if (change.record.empty())
+  if (change.record.empty()) {
     tx.batch.erase(Family::kObjects, object_key(change.key));
-  else
+    empty_ranges_.on_erased(change.key);
+  } else {
     tx.batch.put(Family::kObjects, object_key(change.key), change.record);
+    empty_ranges_.on_stored(change.key);
+  }
   if (observer != nullptr) observer->after_store(tx, change);
   return hint;
 }
@@ -508,6 +557,16 @@ absl::StatusOr<Replica::Decision> Replica::decide(const Transaction& tx, KeyWrit
                                ? absl::OkStatus()
                                : check_condition(seen_by_client, write.condition, write.token);
   if (!met.ok()) return met;
+  std::optional<Version> renewed;
+  if (write.renews) {
+    if (count_values(seen_by_client.versions) == 0)
+      return absl::NotFoundError("the key has no value");
+    renewed = seen_by_client.versions.front();
+    // Other replicas describe their versions without the values.
+    if (!dots_of(stored).contains(renewed->dot))
+      return absl::UnavailableError("its value is not here yet");
+    write.value = std::exchange(renewed->value, std::nullopt);
+  }
 
   Dot dot = next_dot();
   KV_CHECK(!state_.clock.contains(dot),
@@ -525,9 +584,12 @@ absl::StatusOr<Replica::Decision> Replica::decide(const Transaction& tx, KeyWrit
   // The write also supersedes what other replicas know to be replaced, and the expired versions.
   if (observed != nullptr) change->context.join(observed->superseded);
   if (!spared.empty()) change->context = change->context.minus(spared);
-  for (const Version& version : current.versions)
+  for (const Version& version : current.versions) {
     if (has_expired(version)) change->context.add(version.dot);
-  return Decision{policy, dot, *std::move(change), amount};
+    if (is_renewal(version) && change->context.contains(version.dot))
+      change->context.add(origin_of(version));
+  }
+  return Decision{policy, dot, *std::move(change), amount, std::move(renewed)};
 }
 
 Delta Replica::make_version(const Transaction& tx, HlcClock& hlc, KeyWrite& write,
@@ -541,11 +603,21 @@ Delta Replica::make_version(const Transaction& tx, HlcClock& hlc, KeyWrite& writ
   delta.key = std::move(write.key);
   delta.context = std::move(change.context);
   delta.context.add(decision.dot);
-  delta.version = {decision.dot, hlc.tick(tx.wall, seen), std::move(change.value), change.expires};
+  delta.version = {decision.dot, hlc.tick(tx.wall, seen), std::move(change.value),
+                   change.expires.value_or(WallMs{})};
   delta.version.until = write.until;
   delta.version.ttl_origin = write.ttl_origin;
   delta.version.preference = write.preference;
-  if (write.expires_ms != 0 || write.ttl_ms > 0) delta.version.expires = expiry_of(write, tx);
+  if (KV_PLANTED(kWindowExtended)) change.expires.reset();
+  if ((write.expires_ms != 0 || write.ttl_ms > 0) && !change.expires.has_value())
+    delta.version.expires = expiry_of(write, tx);
+  if (KV_PLANTED(kRenewalTakesNewTime)) decision.renewed.reset();
+  if (const auto& renewed = decision.renewed; renewed.has_value()) {
+    KV_MARK(kRenewed);
+    delta.version.renewal = {origin_of(*renewed),
+                             std::max(delta.version.hlc, Hlc{renewed->renewal.at.bits + 1})};
+    delta.version.hlc = renewed->hlc;
+  }
   if (write.request.has_value()) {
     delta.request = write.request;
     delta.attempt = write.attempt;
@@ -580,7 +652,9 @@ void Replica::store(Transaction& tx, const KeyWrite& write, const Object& stored
     if (!delta.context.contains(version.dot)) after.versions.push_back(version);
   if (leaves_version(policy, delta.version)) after.versions.push_back(delta.version);
   sort_by_dot(after.versions);
-  resolve_and_journal(conflicts_, tx, key, after.versions);
+  resolve_and_journal(conflicts_, tx, key, after.versions, [&](const Version& renewal) {
+    return delta.context.contains(origin_of(renewal));
+  });
 
   RequestOfWrite requests;
   if (delta.request.has_value()) {
@@ -868,10 +942,16 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   if (undone != nullptr && their_clock.contains(undone->dot) &&
       dots_with_versions(item).minus(known).count() > 1)
     undone = nullptr;
+  const auto has_other_side_seen = [&](const Version& renewal) {
+    const Dot original = origin_of(renewal);
+    if (dots_of(before).contains(renewal.dot))
+      return item.object.context.contains(original) || their_clock.contains(original);
+    return known.contains(original) || gone.contains(original);
+  };
   if (undone != nullptr)
     storage::policy_of(item.key).resolve(mine.versions);
   else
-    resolve_and_journal(conflicts_, tx, item.key, mine.versions);
+    resolve_and_journal(conflicts_, tx, item.key, mine.versions, has_other_side_seen);
   lost_ = find_lost(item, gone, mine.versions);
   if (!mine.versions.empty() && !item.object.versions.empty() &&
       mine.versions.front().dot != item.object.versions.front().dot)

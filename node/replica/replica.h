@@ -38,6 +38,7 @@
 #include "node/replica/dot_log.h"
 #include "node/replica/due_index.h"
 #include "node/replica/duplicates.h"
+#include "node/replica/empty_ranges.h"
 #include "node/replica/peer_clock.h"
 #include "node/replica/replica_events.h"
 #include "node/replica/replica_owner.h"
@@ -110,6 +111,11 @@ class Replica {
   absl::Status read_range(const storage::View& view, std::string_view from, std::string_view end,
                           std::size_t max_items, std::size_t max_bytes, std::vector<Item>& items,
                           bool& more) const;
+  // Like read_range(), for clients' scans: it skips ranges that it has found empty before. So `view`
+  // must show the present, and not a snapshot. `end` must not be empty.
+  absl::Status scan(const storage::View& view, std::string_view from, std::string_view end,
+                    std::size_t max_items, std::size_t max_bytes, std::vector<Item>& items,
+                    bool& more, bool is_reverse) const;
 
   // Returns a digest that is equal on two replicas only if they store the same object under `key`,
   // or nullopt if the clock does not determine what is stored. It says nothing during a full transfer.
@@ -321,8 +327,9 @@ class Replica {
   struct Decision {
     const Policy& policy;
     Dot dot;
-    Change change;        // Its context has all that the write supersedes.
-    std::int64_t amount;  // What the write adds to a counter, or 0.
+    Change change;                     // Its context has all that the write supersedes.
+    std::int64_t amount;               // What the write adds to a counter, or 0.
+    std::optional<Version> renewed{};  // Of a touch: the version that it copies, without its value.
   };
   // The three steps of write(). `stored` is the key's object here. decide() takes the value out of
   // `write`, and make_version() the key. Only store() changes the replica. It adds to `delta` what the
@@ -421,6 +428,7 @@ class Replica {
   RequestIndex requests_;
   Conflicts conflicts_;
   TransactionalKeys transactional_;
+  mutable EmptyRanges empty_ranges_;
 
   std::optional<Ack::Lost> lost_;  // See take_lost().
   Clock inherited_;  // Dots beyond the clock that pages and read repairs have put into contexts.

@@ -15,7 +15,7 @@ absl::Status check_current(const Object& current, const Token& token) {
   // Tombstones are collected after a while, so the result must not depend on them.
   if (values_then == 0U && values_now == 0) return absl::OkStatus();
   for (const Version& version : current.versions)
-    if (!token.context.contains(version.dot))
+    if (!token.context.contains(version.dot) && !token.context.contains(origin_of(version)))
       return absl::AbortedError(absl::StrCat("the key has changed since the token was read (",
                                              to_string(version.dot), "); read it again"));
   if (values_now >= values_then.value_or(0)) return absl::OkStatus();
@@ -34,6 +34,8 @@ absl::Status check_condition(const Object& current, Condition condition,
                              const std::optional<Token>& token) {
   if (KV_PLANTED(kConditionIgnored)) return absl::OkStatus();
   if (condition == Condition::kCurrent && token.has_value()) return check_current(current, *token);
+  if (condition == Condition::kPresent && count_values(current.versions) == 0)
+    return absl::NotFoundError("the key has no value");
   if (condition != Condition::kAbsent || count_values(current.versions) == 0)
     return absl::OkStatus();
   KV_MARK(kConditionNotMet);

@@ -22,6 +22,7 @@ std::optional<Sum> amount_in(const std::string& value) {
 }
 
 // The sum of what was added since the last delete. A put adds its value. sums.h says how it is stored.
+// A sum never changes its expiry. A new one takes that of the others, so that they expire together.
 class Counter final : public Policy {
  public:
   Counter() : Policy(PolicyKind::kCounter) {}
@@ -42,7 +43,11 @@ class Counter final : public Policy {
       const Version* staying = is_reset(version) ? &version : std::exchange(latest, &version);
       if (staying != nullptr) stay.add(staying->dot);
     }
-    if (latest == nullptr) return Change{to_text(sum), {}};
+    if (latest == nullptr) {
+      const std::optional<WallMs> window = end_of_window(current.versions);
+      if (window > WallMs{}) KV_MARK(kWindowJoined);
+      return Change{to_text(sum), {}, window};
+    }
     // The sum holds all that its actor added before. A replica may have missed some of those versions and hold an earlier
     // one, which must not be added to this.
     const Sum before = sum_in(*latest);
@@ -60,7 +65,7 @@ class Counter final : public Policy {
           "this node's increments would exceed 36 digits; assign the number instead");
     if (!sum.is_decimal && !sum.number.is_int64())
       return absl::OutOfRangeError("the counter would leave the range of 64 bits");
-    return Change{to_text(sum), own.minus(stay)};
+    return Change{to_text(sum), own.minus(stay), latest->expires};
   }
 
   Change admit_delete(const Object& current, Clock seen) const override {
@@ -92,7 +97,7 @@ class Counter final : public Policy {
       if (latest == nullptr || is_earlier(*latest, version)) latest = &version;
     }
     if (latest == nullptr) return {};
-    Version sum{latest->dot, latest->hlc, {}};
+    Version sum{latest->dot, latest->hlc, {}, end_of_window(versions).value()};
     sum.value = is_decimal ? total.to_text() : absl::StrCat(total.to_int64());
     return {std::move(sum)};
   }

@@ -14,7 +14,7 @@ std::string_view text_of(const Version& version) {
 }
 
 // The greatest (smallest) of the decimal numbers that were put since the last delete. A put sums up what it sees: it stores
-// the best of all of them and supersedes them.
+// the best of all of them with their expiry, and supersedes them.
 class Extreme final : public Policy {
  public:
   explicit Extreme(PolicyKind kind) : Policy(kind), greatest_(kind == PolicyKind::kMax) {}
@@ -25,7 +25,7 @@ class Extreme final : public Policy {
       return absl::InvalidArgumentError(absl::StrCat(
           "the value is not a decimal number; a bucket of policy ", std::string(name()),
           " takes digits with a sign and a point, up to ", kMaxDecimalBytes, " bytes"));
-    Change change{std::move(value), dots_of(current)};
+    Change change{std::move(value), dots_of(current), end_of_window(current.versions)};
     if (KV_PLANTED(kExtremeForgets)) return change;
     for (const Version& version : current.versions)
       if (is_better(text_of(version), *change.value)) change.value = version.value;

@@ -83,7 +83,9 @@ class ModelReplica {
     }
     const Hlc seen = std::max(greatest_hlc(object), token ? token->hlc : Hlc{});
     ModelDelta delta{
-        key, {dot, hlc_.tick(wall, seen), std::move(change.value), change.expires}, change.context};
+        key,
+        {dot, hlc_.tick(wall, seen), std::move(change.value), change.expires.value_or(WallMs{})},
+        change.context};
     delta.context.add(dot);
     discard(object, delta.context);
     if (leaves_version(delta)) object.versions.push_back(delta.version);

@@ -14,7 +14,9 @@ bool holds(const std::vector<Version>& versions, Dot dot) {
 }  // namespace
 
 bool is_earlier(const Version& a, const Version& b) {
-  return std::tie(a.hlc, a.dot) < std::tie(b.hlc, b.dot);
+  if (a.hlc != b.hlc) return a.hlc < b.hlc;
+  return std::tuple(origin_of(a), a.renewal.at, a.dot) <
+         std::tuple(origin_of(b), b.renewal.at, b.dot);
 }
 
 const Version* latest_of(const std::vector<Version>& versions) {
@@ -58,6 +60,16 @@ bool is_expired(const Version& version, WallMs now) {
 std::vector<Version> without_expired(std::vector<Version> versions, WallMs now) {
   std::erase_if(versions, [&](const Version& version) { return is_expired(version, now); });
   return versions;
+}
+
+std::optional<WallMs> end_of_window(const std::vector<Version>& versions) {
+  std::optional<WallMs> end;
+  for (const Version& version : versions) {
+    if (!is_value(version)) continue;
+    if (version.expires.ms == 0) return WallMs{};
+    end = std::max(end.value_or(WallMs{}), version.expires);
+  }
+  return end;
 }
 
 // Not before the wall clock has come to the version's own time, either: see Replica::drop_perished.

@@ -20,6 +20,14 @@ enum class Preference : std::uint8_t { kLatest, kGreater, kLess };
 // As a Version::ttl_origin, this stands for the version's own timestamp.
 constexpr Hlc kOwnTtl{1};
 
+// A touch makes a *renewal*: a copy of a version with a new dot and a new expiry. It keeps the
+// original's timestamp, so whatever beats the original beats the renewal too.
+struct Renewal {
+  Dot original{};  // The put that stored the value. Its counter is 0 in any other version.
+  Hlc at{};        // Orders the renewals of one original.
+  bool operator==(const Renewal&) const = default;
+};
+
 // The outcome of one write.
 struct Version {
   Dot dot;
@@ -36,8 +44,15 @@ struct Version {
   // no TTL. It is 0 if the version carries no such choice (node/keyspace/expiry/lifetime.h).
   Hlc ttl_origin{};
   Preference preference{};
+  Renewal renewal{};
   bool operator==(const Version&) const = default;
 };
+
+inline bool is_renewal(const Version& version) { return version.renewal.original.counter != 0; }
+// Returns the dot of the write that stored the version's value.
+inline Dot origin_of(const Version& version) {
+  return is_renewal(version) ? version.renewal.original : version.dot;
+}
 
 // The time of a version that says what was deleted, and is no value: see node/resolution/sums.h. Nodes of earlier versions take it for a
 // value that has expired, and show it to nobody.
@@ -79,7 +94,7 @@ struct ObservedKey {
   Clock superseded;  // what the write supersedes besides what its policy says
 };
 
-// The order of time: by HLC, and at the same HLC by dot. Total.
+// The order of time: by HLC, and at the same HLC by dot. Renewals directly follow their original. Total.
 bool is_earlier(const Version& a, const Version& b);
 // Returns the latest version by that order, or null if there is none.
 const Version* latest_of(const std::vector<Version>& versions);
@@ -94,6 +109,9 @@ Clock markers_of(const Object& object);  // dots of its markers
 
 bool is_expired(const Version& version, WallMs now);
 std::vector<Version> without_expired(std::vector<Version> versions, WallMs now);
+
+// Returns when the last of the values expires: 0 if one never does, and nullopt if there is no value.
+std::optional<WallMs> end_of_window(const std::vector<Version>& versions);
 
 // When a version is to be dropped, if it is causally stable by then: markers, and what expires. None for all others.
 std::optional<WallMs> drop_time(const Version& version);

@@ -90,7 +90,7 @@ std::optional<PolicyKind> find_policy(std::string_view name) {
 
 bool is_refusal(absl::StatusCode code) {
   return code == absl::StatusCode::kAlreadyExists || code == absl::StatusCode::kAborted ||
-         code == absl::StatusCode::kFailedPrecondition ||
+         code == absl::StatusCode::kFailedPrecondition || code == absl::StatusCode::kNotFound ||
          code == absl::StatusCode::kInvalidArgument || code == absl::StatusCode::kOutOfRange;
 }
 

@@ -29,7 +29,8 @@ namespace kv {
 struct Change {
   std::optional<std::string> value;  // none: a delete
   Clock context;                     // what it supersedes
-  WallMs expires{};                  // as Version has it
+  // Set if the policy decides when the version expires, whatever TTL the write has. 0: never.
+  std::optional<WallMs> expires{};
 };
 
 // The siblings that a put may leave in its key.

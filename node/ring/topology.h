@@ -35,6 +35,8 @@ constexpr std::uint32_t kStableDotsFormat = 4;
 constexpr std::uint32_t kJournalFormat = 4;
 // The first format under which nodes send each other bundles (node/messages/bundle_codec.h).
 constexpr std::uint32_t kBundlesFormat = 4;
+// The first with key groups, reverse scans, touches, expiring numbers and changes of buckets.
+constexpr std::uint32_t kKeyGroupsFormat = 4;
 
 // Versions of generation g lie above g times this. So what a lost region has decided meanwhile
 // never looks later than the recovery that gave it up.

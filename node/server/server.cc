@@ -140,7 +140,7 @@ struct Server::Impl {
   std::unique_ptr<auth::Authorizer> authorizer;
   std::unique_ptr<Admission> admission;
   std::unique_ptr<Operations> operations;
-  std::atomic<const Buckets*> buckets_for_shards{nullptr};  // they start before `operations`
+  std::atomic<const Operations*> operations_for_shards{nullptr};  // they start before `operations`
   std::unique_ptr<Watching> watching;
   std::unique_ptr<Inspection> inspection;
   std::unique_ptr<Layout> layout;
@@ -245,8 +245,8 @@ absl::Status Server::Impl::recover_shards() {
     shard.on_commit = [this] {
       watch_hub->committed();
       if (readiness->lacks_data()) ticker.poke();
-      if (const Buckets* const buckets = buckets_for_shards; buckets != nullptr)
-        buckets->follow_limits();
+      if (const Operations* const ready = operations_for_shards; ready != nullptr)
+        ready->follow_catalog();
     };
     if (i == 0) shard.on_clock_verdict = publish_clock_verdict;
     shard.on_topology = [this](const std::string& document) { handle_topology(document); };
@@ -331,7 +331,7 @@ void Server::Impl::make_services() {
   };
   operations = std::make_unique<Operations>(*shards, ring(), older_node,
                                             AskedNode{self, options.config.default_level}, memory);
-  buckets_for_shards = &operations->buckets();
+  operations_for_shards = operations.get();
   inspection = std::make_unique<Inspection>(*shards, ring(), operations->buckets(), self);
   operations->buckets().declare(database_names(options.config.server.redis_databases));
   operations->buckets().declare_slots(database_names(options.config.server.slot_databases));
@@ -408,7 +408,7 @@ absl::Status Server::Impl::start_clients() {
       [this](const std::function<void(v1::StatusResponse)>& done) {
         status_report->collect([done](const StatusReport::MakeStatus& make) { done(make()); });
       },
-      operations->buckets(), *inspection, *layout, *cluster_control);
+      operations->buckets(), operations->deleter(), *inspection, *layout, *cluster_control);
   last_backup = std::make_unique<LastBackup>(*shards, ring());
   backup_service = std::make_unique<BackupService>(*admission, *last_backup);
   tick();
@@ -531,7 +531,7 @@ void Server::Impl::tick() {
   const std::vector<ClusterView::Peer> peers = network->peers();
   readiness->check_data(
       std::any_of(peers.begin(), peers.end(), [](const auto& peer) { return peer.is_connected; }));
-  operations->buckets().follow_limits();
+  operations->follow_catalog();
   last_backup->refresh();
   const Ring now(ring());  // one version
   if (!readiness->lacks_data() && now.is_member(self))
@@ -633,6 +633,7 @@ void Server::stop() {
   impl.ticker.stop();
   impl.password_ticker.stop();
   if (impl.operations != nullptr) impl.monitoring.enter(Monitoring::Stage::kStopping);
+  if (impl.operations != nullptr) impl.operations->deleter().stop();
   if (impl.watch_hub != nullptr) impl.watch_hub->stop();  // or watches would go on for ever
   if (impl.authorizer != nullptr) impl.authorizer->passwords().stop();  // a queue may take a minute
   if (impl.redis_server != nullptr) impl.redis_server->stop();

@@ -79,6 +79,13 @@ absl::Status check_known(v1::Condition condition) {
   return unknown_value("condition", condition, *v1::Condition_descriptor());
 }
 
+absl::Status check_format(const Ring& ring, std::uint32_t format, const char* what) {
+  if (ring.format() >= format) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      what, " needs disk format ", format, ", and the cluster has format ", ring.format(),
+      ". A new cluster gets it once all nodes run, and an older one by `kv cluster upgrade`"));
+}
+
 Level to_level(v1::Level level, Level unspecified) {
   switch (level) {
     case v1::LEVEL_ONE:
@@ -133,6 +140,17 @@ v1::Dot to_proto(Dot dot) {
   return out;
 }
 
+v1::WriteResponse response_to(const ClientWriteReply& reply, const Ring& ring,
+                              const std::string& token, const std::string& session) {
+  v1::WriteResponse response;
+  if (!session.empty()) response.set_session(session);
+  *response.mutable_dot() = to_proto(reply.result.dot);
+  response.set_token(token);
+  response.set_acks(reply.result.acks);
+  response.set_coordinator(ring.node_id(reply.coordinator));
+  return response;
+}
+
 void to_proto(const ClientReadReply& reply, const Ring& ring, v1::GetResponse* out) {
   const ReadItem& item = reply.items.front();
   for (const Version& version : item.versions) {
@@ -146,6 +164,7 @@ void to_proto(const ClientReadReply& reply, const Ring& ring, v1::GetResponse* o
   out->set_token(make_token(item.token, item.key));
   for (const NodeIndex node : reply.replicas) out->add_replicas(ring.node_id(node));
   out->set_agreed(reply.agreed);
+  out->set_of_leaf(storage::is_collection(PolicyKind{item.key.front()}));
 }
 
 void to_proto(const ReadItem& item, v1::ScanResponse::Entry* out) {

@@ -36,11 +36,16 @@ absl::Status check_enums(const Request& request) {
   return known;
 }
 
+// FAILED_PRECONDITION unless the cluster has voted for that disk format. `what` needs it.
+absl::Status check_format(const Ring& ring, std::uint32_t format, const char* what);
+
 // For values that have passed check_known(). An unspecified one gives the default.
 Level to_level(v1::Level level, Level unspecified = Level::kQuorum);
 Durability to_durability(v1::Durability durability);
 Condition to_condition(v1::Condition condition);
 v1::Dot to_proto(Dot dot);
+v1::WriteResponse response_to(const ClientWriteReply& reply, const Ring& ring,
+                              const std::string& token, const std::string& session);
 
 // INVALID_ARGUMENT for a policy that does not exist. Sizes are checked with the key (checked_leaf).
 absl::StatusOr<storage::Leaf> to_leaf(const v1::Leaf& leaf);

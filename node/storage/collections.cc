@@ -189,6 +189,11 @@ std::string collection_of(std::string_view storage_key) {
   return user_key;
 }
 
+std::string client_key_of(std::string_view storage_key) {
+  return is_collection(PolicyKind{storage_key.front()}) ? collection_of(storage_key)
+                                                        : std::string(user_key_of(storage_key));
+}
+
 KeyRange keys_with_prefix(const Bucket& bucket, std::string_view prefix) {
   std::string from = start_of(bucket);
   if (is_collection(bucket.policy))
@@ -225,8 +230,10 @@ KeyPlacement placement_of(std::string_view storage_key) {
 
 KeyPlacement placement_of(const Bucket& bucket, std::string_view user_key) {
   if (bucket.layout == BucketLayout::kSlots) return in_slot_of(user_key);
-  return placement_of(is_collection(bucket.policy) ? prefix_of(bucket, user_key)
-                                                   : storage_key(bucket, user_key));
+  if (!bucket.separator.empty()) user_key = user_key.substr(0, user_key.find(bucket.separator));
+  if (!is_collection(bucket.policy)) return {stable_hash(storage_key(bucket, user_key))};
+  const std::string prefix = prefix_of(bucket, user_key);
+  return is_tagged_map(bucket.policy) ? placement_of(prefix) : KeyPlacement{stable_hash(prefix)};
 }
 
 [[gnu::flatten]] std::string_view collection_prefix(std::string_view storage_key) {

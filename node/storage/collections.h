@@ -76,6 +76,9 @@ std::optional<PolicyKind> policy_of_name(
 // The user key of the collection that a storage key belongs to. Precondition: leaf_of() finds a leaf.
 std::string collection_of(std::string_view storage_key);
 
+// Returns the key as its client names it, in a bucket of any policy.
+std::string client_key_of(std::string_view storage_key);
+
 // The storage keys of all user keys that begin with `prefix`, and of one: in any bucket.
 KeyRange keys_with_prefix(const Bucket& bucket, std::string_view prefix);
 KeyRange keys_of(const Bucket& bucket, std::string_view user_key);
@@ -90,7 +93,7 @@ BucketLayout layout_of(std::string_view storage_key);
 // all leaves of a collection, and for all tagged maps of a bucket with the same *hash tag*: the text in
 // braces, as in {user:1}:name and {user:1}:visits.
 KeyPlacement placement_of(std::string_view storage_key);
-// The same for a user key.
+// The same for a user key. Only this one knows key groups, so requests to native buckets must use it.
 KeyPlacement placement_of(const Bucket& bucket, std::string_view user_key);
 
 // The hash tag that begins every key of a single-partition bucket, and no other key. So even nodes that

@@ -38,7 +38,7 @@
 
 namespace kv::storage {
 
-// Called with each key and value in ascending order of keys; returns false to stop. The views die
+// Called with each key and value in the order of the scan; returns false to stop. The views die
 // with the call.
 using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
 
@@ -52,6 +52,11 @@ class Readable {
   // Keys in [from, to); an empty `to` means to the end of the family.
   virtual absl::Status scan(Family family, std::string_view from, std::string_view to,
                             const Visitor& visit) const = 0;
+  // The same in descending order. `to` must not be empty. Engines offer it, but snapshots need not.
+  virtual absl::Status scan_reverse(Family /*family*/, std::string_view /*from*/,
+                                    std::string_view /*to*/, const Visitor& /*visit*/) const {
+    return absl::UnimplementedError("only an engine can be scanned in reverse");
+  }
 };
 
 class Engine : public Readable {

@@ -18,6 +18,7 @@
 
 #include "node/base/rng.h"
 #include "node/storage/engine.h"
+#include "node/storage/view.h"
 
 namespace kv::storage {
 
@@ -235,6 +236,27 @@ TEST_P(EngineContract, ScansGoByUnsignedBytesOverAHalfOpenRange) {
   EXPECT_EQ(keys("b", "b"), Keys{});
   EXPECT_EQ(keys("c", "a"), Keys{});
   EXPECT_EQ(keys("d", "e"), Keys{});
+}
+
+TEST_P(EngineContract, AReverseScanOfAViewHasTheSameRangeAndThePendingChanges) {
+  for (const char* key : {"a", "b", "c", "e", "g"}) put(Family::kObjects, key, "0");
+  WriteBatch batch;
+  for (const char* key : {"aa", "d", "e", "f"}) batch.put(Family::kObjects, key, "1");
+  batch.erase(Family::kObjects, "c");
+  const auto reversed = [&](const char* from, const char* to, std::size_t limit = 10) {
+    std::string found;
+    const Visitor add = [&](std::string_view key, std::string_view value) {
+      found.append(key).append(value);
+      return --limit > 0;
+    };
+    EXPECT_TRUE(View(engine(), batch).scan_reverse(Family::kObjects, from, to, add).ok());
+    return found;
+  };
+  EXPECT_EQ(reversed("", "z"), "g0f1e1d1b0aa1a0");
+  EXPECT_EQ(reversed("b", "g"), "f1e1d1b0");
+  EXPECT_EQ(reversed("aa", "e"), "d1b0aa1");
+  EXPECT_EQ(reversed("a", "z", 2), "g0f1");
+  EXPECT_EQ(reversed("e", "b"), "");
 }
 
 TEST_P(EngineContract, AScanSeesOneMoment) {

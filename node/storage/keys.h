@@ -50,6 +50,9 @@ struct Bucket {
   std::uint32_t n = 0;  // replicas of each of its keys; 0: as the cluster's
   BucketLayout layout = BucketLayout::kHashed;
   bool rejects_counters = false;  // of policy map with a TTL: they would not expire
+  // Keys that are equal up to their first separator form a *key group*, which is in one partition.
+  std::string separator{};
+  std::optional<std::int64_t> created_ttl_ms{};  // Set if `ttl_ms` has been changed since.
 
   bool is_single_partition() const { return layout == BucketLayout::kSingle; }
   bool operator==(const Bucket&) const = default;

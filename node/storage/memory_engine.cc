@@ -163,6 +163,19 @@ absl::Status MemoryEngine::scan(Family family, std::string_view from, std::strin
   return absl::OkStatus();
 }
 
+absl::Status MemoryEngine::scan_reverse(Family family, std::string_view from, std::string_view to,
+                                        const Visitor& visit) const {
+  std::vector<std::pair<std::string, std::string>> entries;
+  const absl::Status status =
+      scan(family, from, to, [&](std::string_view key, std::string_view value) {
+        entries.emplace_back(key, value);
+        return true;
+      });
+  if (!status.ok()) return status;
+  while (!entries.empty() && visit(entries.back().first, entries.back().second)) entries.pop_back();
+  return absl::OkStatus();
+}
+
 void MemoryEngine::inspect(Family family, std::string_view from, std::string_view to,
                            const Visitor& visit) const {
   std::shared_ptr<const Live> moment;

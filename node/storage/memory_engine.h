@@ -46,6 +46,8 @@ class MemoryEngine final : public Engine {
                                                  std::string_view key) const override;
   absl::Status scan(Family family, std::string_view from, std::string_view to,
                     const Visitor& visit) const override;
+  absl::Status scan_reverse(Family family, std::string_view from, std::string_view to,
+                            const Visitor& visit) const override;
   std::unique_ptr<const Readable> snapshot() const override { return copy(); }
   absl::Status commit(const WriteBatch& batch) override;
   absl::Status sync() override;

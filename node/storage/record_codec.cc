@@ -76,6 +76,10 @@ void version_to_record(const Version& version, v1::VersionRecord* out) {
   if (version.until.ms != 0) out->set_until_ms(version.until.ms);
   out->set_ttl_origin(version.ttl_origin.bits);
   out->set_preference(static_cast<std::uint32_t>(version.preference));
+  if (!is_renewal(version)) return;
+  out->set_original_actor(version.renewal.original.actor.id);
+  out->set_original_counter(version.renewal.original.counter);
+  out->set_renewed_at(version.renewal.at.bits);
 }
 
 absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
@@ -101,6 +105,13 @@ absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
     return absl::InvalidArgumentError("version: origin of the TTL out of range");
   if (record.preference() > static_cast<std::uint32_t>(Preference::kLess))
     return absl::InvalidArgumentError("version: unknown preference");
+  if (record.original_counter() != 0) {
+    version.renewal = {{Actor{record.original_actor()}, record.original_counter()},
+                       Hlc{record.renewed_at()}};
+    if (record.original_actor() == 0 || record.original_counter() > kMaxCounter ||
+        version.renewal.at >= kMaxHlc || record.expires_ms() == 0)
+      return absl::InvalidArgumentError("version: renewal out of range");
+  }
   version.until = WallMs{record.until_ms()};
   version.ttl_origin = Hlc{record.ttl_origin()};
   version.preference = static_cast<Preference>(record.preference());

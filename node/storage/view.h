@@ -20,6 +20,8 @@ class View {
   // As Engine::scan, with the pending changes merged in.
   absl::Status scan(Family family, std::string_view from, std::string_view to,
                     const Visitor& visit) const;
+  absl::Status scan_reverse(Family family, std::string_view from, std::string_view to,
+                            const Visitor& visit) const;
 
   // Returns the first `limit` keys in [from, to). `limit` must be positive.
   absl::StatusOr<std::vector<std::string>> keys(Family family, std::string_view from,

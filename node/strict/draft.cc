@@ -199,6 +199,8 @@ StrictResult Draft::write(const KeyWrite& write, bool is_first_attempt) {
       return *std::move(answer);
   if (write.condition == Condition::kAbsent && value_.has_value())
     return refused(absl::StatusCode::kAlreadyExists, "the key has a value");
+  if ((write.condition == Condition::kPresent || write.renews) && !value_.has_value())
+    return refused(absl::StatusCode::kNotFound, "the key has no value");
   if (write.condition == Condition::kCurrent && !is_current(write))
     return refused(absl::StatusCode::kAborted,
                    "the key has changed since the token was read; read it again");
@@ -206,7 +208,7 @@ StrictResult Draft::write(const KeyWrite& write, bool is_first_attempt) {
     if (auto answer = refuse_without_room(); answer.has_value()) return *std::move(answer);
   StrictResult result = write.adds ? add(write) : applied();
   if (result.write.outcome != Outcome::kApplied) return result;
-  if (!write.adds) change(write.value, expiry_of(write));
+  if (!write.adds) change(write.renews ? value_ : write.value, expiry_of(write));
   result.write.hlc = fence();
   if (write.request.has_value())
     remember({*write.request, fence(), result.write.sum.value_or(0), may_be_made});

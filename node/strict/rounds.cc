@@ -282,7 +282,8 @@ MajorityTime Rounds::time_for(const Key& key, Now now) const {
 // If the key is as the replica here has it.
 bool Rounds::would_change(Step& step, Key& key) {
   const StrictOperation& first = key.waiting.begin()->second.task.operation;
-  if (first.kind == StrictOperation::Kind::kWrite && first.write.condition == Condition::kAlways)
+  if (first.kind == StrictOperation::Kind::kWrite && first.write.condition == Condition::kAlways &&
+      !first.write.renews)
     return true;
   if (first.kind == StrictOperation::Kind::kGet && key.waiting.size() == 1)
     return key.round.newest.has_value() &&

@@ -38,7 +38,8 @@ struct PolicyEntry {
   // One version stays, the greatest of a total order (node/resolution/policy.h).
   bool is_ordered = false;
   bool first_wins = false;  // a put where there is a value is refused
-  // A put may say when its value expires. Not if replicas sum up writes: the sum has no one time.
+  // Each put may say when its value expires. A policy that takes numbers has one window for the whole
+  // key instead, if its bucket has a TTL.
   bool values_expire = false;
   // Of several values readers are shown one; the next write supersedes the others, which were lost.
   bool shows_one = false;

@@ -27,6 +27,12 @@ void AdminService::serve_buckets(ServerQueue& queue) {
   methods.serve(&Generated::RequestDropBucket, [this](const auto& call) {
     drop_bucket(buckets_, call.caller, call.request, call.deadline, call.done);
   });
+  methods.serve(&Generated::RequestDeleteBucket, [this](const auto& call) {
+    delete_bucket(deleter_, call.caller, call.request, call.deadline, call.done);
+  });
+  methods.serve(&Generated::RequestSetBucketTtl, [this](const auto& call) {
+    set_bucket_ttl(buckets_, call.caller, call.request, call.deadline, call.done);
+  });
   methods.serve(&Generated::RequestSetBucketLimit, [this](const auto& call) {
     set_bucket_limit(buckets_, call.caller, call.request, call.deadline, call.done);
   });

@@ -21,11 +21,12 @@ class AdminService final : public GrpcService {
 
   // What is given by reference outlives it.
   AdminService(const Admission& admission, Collect collect, const Buckets& buckets,
-               const Inspection& inspection, const kv::Layout& layout,
+               BucketDeleter& deleter, const Inspection& inspection, const kv::Layout& layout,
                const ClusterControl& cluster)
       : admission_(admission),
         collect_(std::move(collect)),
         buckets_(buckets),
+        deleter_(deleter),
         inspection_(inspection),
         layout_(layout),
         cluster_(cluster) {}
@@ -44,6 +45,7 @@ class AdminService final : public GrpcService {
   const Admission& admission_;
   const Collect collect_;
   const Buckets& buckets_;
+  BucketDeleter& deleter_;
   const Inspection& inspection_;
   const kv::Layout& layout_;
   const ClusterControl& cluster_;

@@ -42,6 +42,7 @@ class StreamedCall final : public WritingServerCall<Request, Response> {
     if (was_admitted(failure)) this->connection().note_admitted();
     if (failure.code() != 0) return this->finish(to_grpc(failure));
     this->connection().hold_response(message.ByteSizeLong());
+    if (kIsScan && !stream_->has_next()) return this->write_last(message);
     this->write(message);
   }
 
@@ -88,6 +89,8 @@ void KeyValueService::serve(ServerQueue& queue) {
   queue.serve_unary(generated_, &Generated::RequestDelete, run_operation);
   queue.serve_unary(generated_, &Generated::RequestUpdate, run_operation);
   queue.serve_unary(generated_, &Generated::RequestLeaves, run_operation);
+  queue.serve_unary(generated_, &Generated::RequestCountLeaves, run_operation);
+  queue.serve_unary(generated_, &Generated::RequestDeleteLeaves, run_operation);
   queue.serve_unary(generated_, &Generated::RequestBatch, [this](auto& call) {
     tell_region(operations_, call);
     admission_.run_batch(call.request(), to_admit(call), operations_);

@@ -38,7 +38,7 @@ bool is_strict(const storage::Bucket& bucket) { return bucket.policy == PolicyKi
 
 bool is_database(const storage::Bucket& bucket) {
   return (bucket.policy == PolicyKind::kRedis ||
-          (is_strict(bucket) && bucket.n == 0 && bucket.ttl_ms == 0)) &&
+          (is_strict(bucket) && bucket.n == 0 && bucket.ttl_ms == 0 && bucket.separator.empty())) &&
          number_of_database(bucket.name).has_value();
 }
 

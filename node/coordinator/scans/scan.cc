@@ -13,6 +13,13 @@
 namespace kv {
 namespace {
 
+struct ScanOrder {
+  bool is_reverse;
+  bool operator()(std::string_view a, std::string_view b) const {
+    return is_reverse ? b < a : a < b;
+  }
+};
+
 bool has_value(const ReadItem& item) {
   return std::any_of(item.versions.begin(), item.versions.end(),
                      [](const Version& v) { return v.value.has_value(); });
@@ -63,9 +70,11 @@ bool take_complete_fold(const std::vector<const Item*>& items,
 }  // namespace
 
 void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply,
-               MergeStrings merge) {
+               MergeStrings merge, bool is_reverse) {
+  const ScanOrder precedes{is_reverse};
   std::optional<std::string_view> horizon;
-  std::map<std::string_view, std::vector<const Item*>> objects;  // by key; one slot per answer
+  // By key, with one slot for each answer.
+  std::map<std::string_view, std::vector<const Item*>, ScanOrder> objects(precedes);
   for (std::size_t i = 0; i < answers.size(); ++i) {
     for (const Item& item : *answers[i].items) {
       auto& slots = objects[item.key];
@@ -75,11 +84,11 @@ void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadRep
     if (!answers[i].more) continue;
     KV_CHECK(!answers[i].items->empty(), "a chunk that was cut holds the key at which it was");
     const std::string_view last = answers[i].items->back().key;
-    horizon = horizon.has_value() ? std::min(*horizon, last) : last;
+    horizon = horizon.has_value() ? std::min(*horizon, last, precedes) : last;
   }
   const Object absent;
   for (const auto& [key, slots] : objects) {
-    if (horizon.has_value() && key > *horizon) break;
+    if (horizon.has_value() && precedes(*horizon, key)) break;
     std::vector<ReplicaObject> replicas;
     replicas.reserve(answers.size());
     for (std::size_t i = 0; i < answers.size(); ++i)
@@ -103,22 +112,22 @@ void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadRep
 }
 
 ScanPage merge_chunks(std::vector<ClientReadReply> chunks, std::size_t max_items,
-                      std::size_t max_bytes) {
+                      std::size_t max_bytes, bool is_reverse) {
+  const ScanOrder precedes{is_reverse};
   KV_CHECK(max_items > 0, "a page holds something");
   ScanPage page;
   std::vector<ReadItem> all;
   for (ClientReadReply& chunk : chunks) {
-    if (chunk.more && (!page.more || chunk.last < page.last)) {
+    if (chunk.more && (!page.more || precedes(chunk.last, page.last))) {
       page.more = true;
       page.last = chunk.last;
     }
     for (ReadItem& item : chunk.items) all.push_back(std::move(item));
   }
-  std::sort(all.begin(), all.end(),
-            [](const ReadItem& a, const ReadItem& b) { return a.key < b.key; });
+  if (chunks.size() > 1) std::ranges::sort(all, precedes, &ReadItem::key);
   std::size_t bytes = 0;
   for (ReadItem& item : all) {
-    if (page.more && item.key > page.last) break;
+    if (page.more && precedes(page.last, item.key)) break;
     const std::size_t size = bytes_of(item);
     if (page.items.size() >= max_items || (!page.items.empty() && bytes + size > max_bytes)) {
       page.more = true;
@@ -142,7 +151,15 @@ ScanRange scan_range(const storage::Bucket& bucket, std::string_view start, std:
   };
   storage::KeyRange range = storage::keys_with_prefix(bucket, prefix);
   if (!end.empty()) range.end = std::min(range.end, first_of(end));
-  return {std::max(range.from, first_of(start)), std::move(range.end)};
+  ScanRange scan{std::max(range.from, first_of(start)), std::move(range.end)};
+  const std::string_view first = std::max(prefix, start);
+  const std::size_t at =
+      bucket.separator.empty() ? std::string_view::npos : first.find(bucket.separator);
+  if (at != std::string_view::npos &&
+      scan.end <=
+          storage::keys_with_prefix(bucket, first.substr(0, at + bucket.separator.size())).end)
+    scan.group = storage::placement_of(bucket, first);
+  return scan;
 }
 
 }  // namespace kv

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,7 +15,7 @@ namespace kv {
 
 // One replica's answer to a scan of one partition's stretch of keys.
 struct ScanAnswer {
-  const std::vector<Item>* items;  // by key, ascending
+  const std::vector<Item>* items;  // in the order of the scan
   bool more;                       // cut by a limit after the last item
   const Clock* clock;
   Hlc floor{};
@@ -27,10 +28,10 @@ using MergeStrings = std::string (*)(std::string latest, const std::vector<Versi
 // cut answer are left for the next page, since that replica has not told about them. Keys without a
 // value at `now` are left out. Fails the reply if no one answer has a whole segmented string.
 void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply,
-               MergeStrings merge = nullptr);
+               MergeStrings merge = nullptr, bool is_reverse = false);
 
 struct ScanPage {
-  std::vector<ReadItem> items;  // by key, ascending
+  std::vector<ReadItem> items;  // in the order of the scan
   bool more = false;
   std::string last;  // with more: the next page starts after this key
 };
@@ -38,7 +39,7 @@ struct ScanPage {
 // One page from one chunk per partition, at most `max_items` and about `max_bytes` (but at least
 // one item if there is one).
 ScanPage merge_chunks(std::vector<ClientReadReply> chunks, std::size_t max_items,
-                      std::size_t max_bytes);
+                      std::size_t max_bytes, bool is_reverse = false);
 
 // How much to ask of each partition for a page: its share and half as much again, so that the page
 // is nearly filled before the first chunk ends.
@@ -46,8 +47,17 @@ std::uint32_t chunk_bytes(std::size_t page_bytes, std::uint32_t partitions);
 
 // The range of storage keys that a client's scan means. Its arguments are checked before.
 struct ScanRange {
-  std::string from;  // inclusive
-  std::string end;   // exclusive
+  std::string from;                     // inclusive
+  std::string end;                      // exclusive
+  std::optional<KeyPlacement> group{};  // Set if the range lies within one key group.
+  bool is_reverse = false;
+
+  // A cursor is the bound at which the rest of the range begins.
+  std::string cursor_after(std::string_view key) const {
+    return is_reverse ? std::string(key) : storage::next_key(key);
+  }
+  void continue_at(std::string cursor) { (is_reverse ? end : from) = std::move(cursor); }
+  void stop_at(std::string cursor) { (is_reverse ? from : end) = std::move(cursor); }
 };
 ScanRange scan_range(const storage::Bucket& bucket, std::string_view start, std::string_view end,
                      std::string_view prefix);

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "node/storage/collections.h"
 #include "node/storage/keys.h"
 
 namespace kv::scan_test {
@@ -287,6 +288,21 @@ RC_GTEST_PROP(Scan, PagesAddUpToTheData, ()) {
     from = storage::next_key(page.last);
   }
   RC_ASSERT(found == expected);
+}
+
+TEST(KeyGroups, OnlyARangeWithinOneGroupIsReadFromOnePartition) {
+  for (const PolicyKind kind : {PolicyKind::kLww, PolicyKind::kSet}) {
+    const storage::Bucket bucket{.policy = kind, .name = "events", .separator = "::"};
+    const KeyPlacement ada = storage::placement_of(bucket, "ada::1::2");
+    EXPECT_EQ(storage::placement_of(bucket, "ada"), ada);
+    EXPECT_NE(storage::placement_of(bucket, "ada:1"), ada);
+    EXPECT_EQ(scan_range(bucket, "", "", "ada::").group, ada);
+    EXPECT_EQ(scan_range(bucket, "a", "z", "ada::7").group, ada);
+    EXPECT_EQ(scan_range(bucket, "ada::1", "ada::5", "").group, ada);
+    EXPECT_EQ(scan_range(bucket, "", "", "ada:").group, std::nullopt);
+    EXPECT_EQ(scan_range(bucket, "ada::1", "", "ada").group, std::nullopt);
+    EXPECT_EQ(scan_range(bucket, "ada::1", "alan::1", "").group, std::nullopt);
+  }
 }
 
 }  // namespace

@@ -23,7 +23,8 @@ std::uint64_t Clients::write(std::size_t node, const Place& place, std::optional
                      .level = options.level,
                      .durability = options.durability,
                      .adds = options.adds,
-                     .session = std::move(options.session)},
+                     .session = std::move(options.session),
+                     .renews = options.renews},
                     id,
                     place.partition,
                     after_ms(queue_.now(), options.timeout_ms)};

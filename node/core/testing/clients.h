@@ -34,6 +34,7 @@ struct WriteOptions {
   std::int64_t expires_ms = 0;  // as in KeyWrite
   // What the client has sent, if the service has merged that into another value. The request id names it.
   std::optional<std::string> sent_value{};
+  bool renews = false;  // A touch. Its value is "".
 };
 
 struct CommandOptions {  // as in ClientCommand

@@ -339,6 +339,22 @@ absl::Status RocksdbEngine::scan(Family family, std::string_view from, std::stri
   return impl_->scan(nullptr, family, from, to, visit);
 }
 
+absl::Status RocksdbEngine::scan_reverse(Family family, std::string_view from, std::string_view to,
+                                         const Visitor& visit) const {
+  if (from >= to) return absl::OkStatus();
+  const rocksdb::Slice lower = slice(from);
+  const rocksdb::Slice upper = slice(to);
+  rocksdb::ReadOptions options;
+  options.iterate_lower_bound = &lower;
+  options.iterate_upper_bound = &upper;
+  options.total_order_seek = true;
+  const std::unique_ptr<rocksdb::Iterator> it(
+      impl_->db->NewIterator(options, impl_->handle(family)));
+  for (it->SeekToLast(); it->Valid(); it->Prev())
+    if (!visit(view(it->key()), view(it->value()))) return absl::OkStatus();
+  return from_rocksdb(it->status(), impl_->data_dir);
+}
+
 std::unique_ptr<const Readable> RocksdbEngine::snapshot() const {
   class Snapshot final : public Readable {
    public:

@@ -74,6 +74,8 @@ class RocksdbEngine final : public Engine {
                                                  std::string_view key) const override;
   absl::Status scan(Family family, std::string_view from, std::string_view to,
                     const Visitor& visit) const override;
+  absl::Status scan_reverse(Family family, std::string_view from, std::string_view to,
+                            const Visitor& visit) const override;
   std::unique_ptr<const Readable> snapshot() const override;
 
   // Visits the objects in [from, to) until the visitor has enough, without making room for them in the cache. Tells how many times as

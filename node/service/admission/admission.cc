@@ -69,6 +69,12 @@ AdmissionRule rule_for(const v1::GetRequest& request) {
 AdmissionRule rule_for(const v1::LeavesRequest& request) {
   return for_read(request, RequestKind::kLeaves);
 }
+AdmissionRule rule_for(const v1::CountLeavesRequest& request) {
+  return for_read(request, RequestKind::kLeaves);
+}
+AdmissionRule rule_for(const v1::DeleteLeavesRequest& request) {
+  return for_write(request, RequestKind::kDelete);
+}
 AdmissionRule rule_for(const v1::PutRequest& request) {
   AdmissionRule rule = for_write(request, RequestKind::kPut, request.condition());
   if (request.restored()) rule.permission = for_admin("restore siblings").permission;
@@ -78,7 +84,10 @@ AdmissionRule rule_for(const v1::DeleteRequest& request) {
   return for_write(request, RequestKind::kDelete, request.condition());
 }
 AdmissionRule rule_for(const v1::UpdateRequest& request) {
-  return for_write(request, RequestKind::kUpdate);
+  const bool deletes = request.has_delete_if_exists();
+  AdmissionRule rule = for_write(request, deletes ? RequestKind::kDelete : RequestKind::kUpdate);
+  rule.is_conditional = deletes;
+  return rule;
 }
 
 // A batch is metered under the level of its first operation: the client library gives all the same.
@@ -143,6 +152,8 @@ AdmissionRule rule_for(const v1::SafeToStopRequest&) { return kForAnyUser; }
 AdmissionRule rule_for(const v1::WhoAmIRequest&) { return kForAnyUser; }
 AdmissionRule rule_for(const v1::Bucket&) { return for_admin("create buckets"); }
 AdmissionRule rule_for(const v1::DropBucketRequest&) { return for_admin("drop buckets"); }
+AdmissionRule rule_for(const v1::DeleteBucketRequest&) { return for_admin("drop buckets"); }
+AdmissionRule rule_for(const v1::SetBucketTtlRequest&) { return for_admin("change buckets"); }
 AdmissionRule rule_for(const v1::SetBucketLimitRequest&) { return for_admin("set size limits"); }
 AdmissionRule rule_for(const v1::ConflictsRequest&) { return for_admin("see lost writes"); }
 AdmissionRule rule_for(const v1::ClusterChange& request) {
@@ -219,6 +230,26 @@ void Admission::run_operation(const v1::LeavesRequest& request, UnaryCall<v1::Le
       [this, &request, &operations](const auth::Caller& caller, Instant deadline,
                                     const auto& done) {
         operations.leaves(request, deadline, done, bill_for(caller));
+      });
+}
+
+void Admission::run_operation(const v1::CountLeavesRequest& request,
+                              UnaryCall<v1::CountLeavesResponse>& call,
+                              const Operations& operations) const {
+  run(request, call,
+      [this, &request, &operations](const auth::Caller& caller, Instant deadline,
+                                    const auto& done) {
+        operations.count_leaves(request, deadline, done, bill_for(caller));
+      });
+}
+
+void Admission::run_operation(const v1::DeleteLeavesRequest& request,
+                              UnaryCall<v1::DeleteLeavesResponse>& call,
+                              const Operations& operations) const {
+  run(request, call,
+      [this, &request, &operations](const auth::Caller& caller, Instant deadline,
+                                    const auto& done) {
+        operations.delete_leaves(request, deadline, done, bill_for(caller));
       });
 }
 

@@ -83,6 +83,8 @@ AdmissionRule rule_for(const v1::DeleteRequest& request);
 AdmissionRule rule_for(const v1::UpdateRequest& request);
 AdmissionRule rule_for(const v1::BatchRequest& request);  // see also Admission::run_batch
 AdmissionRule rule_for(const v1::LeavesRequest& request);
+AdmissionRule rule_for(const v1::CountLeavesRequest& request);
+AdmissionRule rule_for(const v1::DeleteLeavesRequest& request);
 AdmissionRule rule_for(const v1::ScanRequest& request);
 AdmissionRule rule_for(const v1::WatchRequest& request);
 AdmissionRule rule_for(const v1::TakeSnapshotRequest& request);
@@ -93,6 +95,8 @@ AdmissionRule rule_for(const v1::StatusRequest& request);
 AdmissionRule rule_for(const v1::Bucket& request);  // to create it
 AdmissionRule rule_for(const v1::ListBucketsRequest& request);
 AdmissionRule rule_for(const v1::DropBucketRequest& request);
+AdmissionRule rule_for(const v1::DeleteBucketRequest& request);
+AdmissionRule rule_for(const v1::SetBucketTtlRequest& request);
 AdmissionRule rule_for(const v1::SetBucketLimitRequest& request);
 AdmissionRule rule_for(const v1::ClocksRequest& request);
 AdmissionRule rule_for(const v1::HoldsRequest& request);
@@ -143,6 +147,10 @@ class Admission {
                      const Operations& operations) const;
   void run_operation(const v1::LeavesRequest& request, UnaryCall<v1::LeavesResponse>& call,
                      const Operations& operations) const;
+  void run_operation(const v1::CountLeavesRequest& request,
+                     UnaryCall<v1::CountLeavesResponse>& call, const Operations& operations) const;
+  void run_operation(const v1::DeleteLeavesRequest& request,
+                     UnaryCall<v1::DeleteLeavesResponse>& call, const Operations& operations) const;
 
   // The same for a batch, in which each operation is admitted or rejected by itself.
   void run_batch(v1::BatchRequest& request, UnaryCall<v1::BatchResponse>& call,

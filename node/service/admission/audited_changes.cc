@@ -39,6 +39,26 @@ void drop_bucket(const Buckets& buckets, const auth::Caller& caller,
                audited(caller, "drop bucket " + auth::in_quotes(request.name()), done));
 }
 
+void delete_bucket(BucketDeleter& deleter, const auth::Caller& caller,
+                   const v1::DeleteBucketRequest& request, Instant deadline,
+                   const auth::Answer<v1::DeleteBucketResponse>& done) {
+  const std::string what = "drop bucket " + auth::in_quotes(request.name());
+  deleter.start(request, deadline, request.deletion() != 0 ? done : audited(caller, what, done));
+}
+
+void set_bucket_ttl(const Buckets& buckets, const auth::Caller& caller,
+                    const v1::SetBucketTtlRequest& request, Instant deadline,
+                    const auth::Answer<v1::Bucket>& done) {
+  const auth::Answer<v1::Bucket> answer =
+      audited(caller,
+              absl::StrCat("set the TTL of bucket ", auth::in_quotes(request.name()), " to ",
+                           request.ttl_ms(), " ms"),
+              done);
+  buckets.set_ttl(request, deadline).start([answer](ValueOrFailure<v1::Bucket> set) {
+    answer(std::move(set.value), set.failure);
+  });
+}
+
 void set_bucket_limit(const Buckets& buckets, const auth::Caller& caller,
                       const v1::SetBucketLimitRequest& request, Instant deadline,
                       const auth::Answer<v1::Bucket>& done) {

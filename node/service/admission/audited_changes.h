@@ -5,6 +5,7 @@
 #pragma once
 
 #include "node/service/auth/user_admin.h"
+#include "node/service/buckets/bucket_deleter.h"
 #include "node/service/buckets/buckets.h"
 #include "node/service/cluster/cluster_control.h"
 
@@ -15,6 +16,12 @@ void create_bucket(const Buckets& buckets, const auth::Caller& caller, const v1:
 void drop_bucket(const Buckets& buckets, const auth::Caller& caller,
                  const v1::DropBucketRequest& request, Instant deadline,
                  const auth::Answer<v1::DropBucketResponse>& done);
+void delete_bucket(BucketDeleter& deleter, const auth::Caller& caller,
+                   const v1::DeleteBucketRequest& request, Instant deadline,
+                   const auth::Answer<v1::DeleteBucketResponse>& done);
+void set_bucket_ttl(const Buckets& buckets, const auth::Caller& caller,
+                    const v1::SetBucketTtlRequest& request, Instant deadline,
+                    const auth::Answer<v1::Bucket>& done);
 void set_bucket_limit(const Buckets& buckets, const auth::Caller& caller,
                       const v1::SetBucketLimitRequest& request, Instant deadline,
                       const auth::Answer<v1::Bucket>& done);

@@ -32,19 +32,9 @@ std::string value_of_entry(const std::vector<ReadItem>& entries, const std::stri
   return latest_of(entry->versions)->value.value_or("");
 }
 
-// Only what Redis clients can select, so there are 16 at most.
-bool may_have_limit(const storage::Bucket& bucket) {
-  constexpr int kDatabases = 16;
-  const bool is_database = bucket.policy == PolicyKind::kRedis ||
-                           (bucket.policy == PolicyKind::kStrict && bucket.ttl_ms == 0);
-  for (int number = 0; is_database && bucket.n == 0 && number < kDatabases; ++number)
-    if (bucket.name == absl::StrCat("redis", number)) return true;
-  return false;
-}
-
 redis::SizeLimit limit_in(const std::vector<ReadItem>& entries, const storage::Bucket& bucket) {
   redis::SizeLimit limit{bucket};
-  if (entries.empty() || !may_have_limit(bucket)) return limit;
+  if (entries.empty() || !is_redis_database(bucket)) return limit;
   if (!absl::SimpleAtoi(value_of_entry(entries, limit_key(bucket.name, kBytesEntry)),
                         &limit.max_bytes))
     limit.max_bytes = 0;
@@ -71,7 +61,7 @@ absl::StatusOr<redis::SizeLimit> changed_limit(redis::SizeLimit limit,
                                                const v1::SetBucketLimitRequest& request,
                                                const std::string& older) {
   const std::string& name = limit.database.name;
-  if (!may_have_limit(limit.database))
+  if (!is_redis_database(limit.database))
     return absl::InvalidArgumentError(
         absl::StrCat("only the Redis databases redis0 to redis15 can have a size limit, and \"",
                      name, "\" is none; give the values of other buckets a TTL"));
@@ -105,23 +95,26 @@ std::string limit_change_in_words(const v1::SetBucketLimitRequest& request) {
 
 // They are few, and fit into one page.
 Task<ClientReadReply> Buckets::read_limits(Level level, Instant deadline) const {
-  return scan(limit_key(""), storage::prefix_end(limit_key("")), level, deadline);
+  return catalog_.scan(limit_key(""), storage::prefix_end(limit_key("")), level, deadline);
 }
 
 Task<ValueOrFailure<v1::ListBucketsResponse>> Buckets::list_with_limits(Level level,
                                                                         Instant deadline) const {
-  const ValueOrFailure<std::vector<storage::Bucket>> all = co_await read_all(level, deadline);
+  const auto all = co_await catalog_.read_all(level, deadline);
   if (all.failure.code() != 0) co_return {.failure = all.failure};
   const ClientReadReply entries = co_await read_limits(level, deadline);
   if (entries.code != absl::StatusCode::kOk) co_return {.failure = to_failure(entries)};
   v1::ListBucketsResponse response;
   const Ring now(ring_);  // one version
-  for (const storage::Bucket& bucket : all.value) {
+  for (const storage::Bucket& bucket : buckets_in(all.value)) {
     v1::Bucket& shown = *response.add_buckets() = with_limit(limit_in(entries.items, bucket));
     const auto pin = now.topology().pins.find(bucket.name);
     if (pin != now.topology().pins.end() && bucket.policy == PolicyKind::kRedis)
       shown.set_pinned_to(pin->second.region);
   }
+  for (const CatalogEntry& entry : all.value)
+    if (!entry.deletions().empty())
+      response.add_deleting(entry.deletions().begin()->second.bucket.name);
   co_return {std::move(response)};
 }
 
@@ -157,7 +150,8 @@ Task<ValueOrFailure<v1::Bucket>> Buckets::set_limit(v1::SetBucketLimitRequest re
     if (entry == nullptr && is_lifted(*after)) continue;
     std::optional<Token> token;
     if (entry != nullptr) token = entry->token;
-    const WriteResult written = co_await write_key(change.first, change.second, token, deadline);
+    const WriteResult written =
+        co_await catalog_.write_key(change.first, change.second, token, deadline);
     if (written.outcome != Outcome::kApplied) {
       v1::Failure failure = to_failure(written, "");
       if (has_written) {
@@ -180,7 +174,8 @@ Task<v1::Failure> Buckets::remove_limit(std::string name, Instant deadline) cons
   const std::string prefix = limit_key(name, "/");
   for (const ReadItem& entry : entries.items) {
     if (!entry.key.starts_with(prefix)) continue;
-    const WriteResult removed = co_await write_key(entry.key, std::nullopt, entry.token, deadline);
+    const WriteResult removed =
+        co_await catalog_.write_key(entry.key, std::nullopt, entry.token, deadline);
     if (removed.outcome != Outcome::kApplied) co_return to_failure(removed, "");
     co_await tell_limits();
   }
@@ -208,11 +203,10 @@ Task<bool> Buckets::tell_limits() const {
   if (entries.code != absl::StatusCode::kOk) co_return false;
   redis::SizeLimits limits;
   if (!entries.items.empty()) {
-    const ValueOrFailure<std::vector<storage::Bucket>> all =
-        co_await read_all(Level::kOne, deadline);
+    const auto all = co_await catalog_.read_all(Level::kOne, deadline);
     if (all.failure.code() != 0) co_return false;
-    for (const storage::Bucket& bucket : all.value)
-      if (may_have_limit(bucket)) limits[bucket.name] = limit_in(entries.items, bucket);
+    for (const storage::Bucket& bucket : buckets_in(all.value))
+      if (is_redis_database(bucket)) limits[bucket.name] = limit_in(entries.items, bucket);
   }
   post_limits(limits, changes);
   co_return true;

@@ -14,29 +14,7 @@ namespace kv {
 namespace {
 
 constexpr std::int64_t kMomentMs = 100;
-
-// As stored: kv.v1.Bucket.whole.
-constexpr std::uint32_t kProposedSinglePartition = 1;
-constexpr std::uint32_t kMadeSinglePartition = 2;
-constexpr char kNoOther[] = "all keys in one partition";
-
-// Older nodes overlook a policy that they do not know, and would make the name anew: as a Redis database whose numbers repeat. So a
-// strict bucket is stored as what they leave alone: a proposal of policy lww with one of these as its merge function.
-constexpr char kProposedStrict[] = "strict keys, proposed";
-constexpr char kMadeStrict[] = "strict keys";
-
-std::string key_of(std::string_view name) {
-  return storage::storage_key({PolicyKind::kSiblings, "catalog"}, name);
-}
-
-bool is_expiring_map(const v1::Bucket& bucket) {
-  return find_policy(bucket.policy()) == PolicyKind::kMap && bucket.ttl_ms() > 0;
-}
-
-BucketLayout stored_layout(const v1::Bucket& bucket) {
-  if (bucket.slots()) return BucketLayout::kSlots;
-  return bucket.whole() != 0 ? BucketLayout::kSingle : BucketLayout::kHashed;
-}
+constexpr std::size_t kMaxSeparatorBytes = 8;
 
 BucketLayout requested_layout(const v1::Bucket& request, PolicyKind policy) {
   if (request.slots()) return BucketLayout::kSlots;
@@ -46,78 +24,11 @@ BucketLayout requested_layout(const v1::Bucket& request, PolicyKind policy) {
 
 bool names_layout(const v1::Bucket& request) { return request.spread() || request.slots(); }
 
-struct Definition {
-  storage::Bucket bucket;
-  bool proposed = false;  // not made yet, if ever
-};
-
-std::optional<Definition> decode(const Version& version) {
-  v1::Bucket bucket;
-  if (!version.value.has_value() || !bucket.ParseFromString(*version.value)) return std::nullopt;
-  const auto policy = find_policy(bucket.policy());
-  if (!policy.has_value()) return std::nullopt;
-  Definition found{{*policy, bucket.name(), static_cast<std::int64_t>(bucket.ttl_ms()),
-                    bucket.merge(), bucket.n(), stored_layout(bucket)},
-                   bucket.proposed()};
-  found.bucket.rejects_counters = bucket.has_lasting_counters() && !bucket.lasting_counters();
-  const bool is_strict = *policy == PolicyKind::kLww && !bucket.merge().empty();
-  if (!found.bucket.is_single_partition() && !is_strict) return found;
-  if (is_strict) found.bucket.policy = PolicyKind::kStrict;
-  found.bucket.merge.clear();
-  found.proposed =
-      is_strict ? bucket.merge() != kMadeStrict : bucket.whole() == kProposedSinglePartition;
-  return found;
-}
-
-std::string encode(const storage::Bucket& bucket, bool proposed) {
-  v1::Bucket out = to_proto(bucket);
-  const bool is_strict = bucket.policy == PolicyKind::kStrict;
-  out.set_proposed(proposed || bucket.is_single_partition() || is_strict);
-  if (is_strict) {
-    out.set_policy(std::string(policy(PolicyKind::kLww).name()));
-    out.set_merge(proposed ? kProposedStrict : kMadeStrict);
-  }
-  if (bucket.is_single_partition()) {
-    out.set_whole(proposed ? kProposedSinglePartition : kMadeSinglePartition);
-    out.set_merge(kNoOther);
-  }
-  return out.SerializeAsString();
-}
-
-bool is_drop_mark(const Version& version) {
-  v1::Bucket bucket;
-  return version.value.has_value() && bucket.ParseFromString(*version.value) && bucket.dropped();
-}
-
-bool has_drop_mark(const ReadItem& item) {
-  return std::any_of(item.versions.begin(), item.versions.end(), is_drop_mark);
-}
-
-std::string drop_mark(const std::string& name) {
-  v1::Bucket mark;
-  mark.set_name(name);
-  mark.set_dropped(true);
-  return mark.SerializeAsString();
-}
-
-absl::Status no_such_bucket(const std::string& name) {
-  return absl::NotFoundError(
-      absl::StrCat("there is no bucket \"", name, "\"; `kv bucket ls` lists them"));
-}
-
-// The earliest of them, should disks that went back in time have brought several.
-std::optional<storage::Bucket> definition_in(const ReadItem& item) {
-  std::vector<Version> versions = item.versions;
-  std::sort(versions.begin(), versions.end(), is_earlier);
-  for (const Version& version : versions)
-    if (auto found = decode(version); found.has_value() && !found->proposed) return found->bucket;
-  return std::nullopt;
-}
-
 std::string in_words(const storage::Bucket& bucket) {
   return absl::StrCat(
       "a bucket \"", bucket.name, "\" of policy ", std::string(policy(bucket.policy).name()),
       bucket.ttl_ms > 0 ? absl::StrCat(" and a TTL of ", bucket.ttl_ms, " ms") : "",
+      bucket.separator.empty() ? "" : absl::StrCat(" and the separator \"", bucket.separator, "\""),
       bucket.n > 0 ? absl::StrCat(" and ", bucket.n, " replicas") : "",
       bucket.policy != PolicyKind::kMap || bucket.ttl_ms == 0 ? ""
       : bucket.rejects_counters                               ? " that rejects counters"
@@ -131,10 +42,11 @@ std::string in_words(const storage::Bucket& bucket) {
           : absl::StrCat(" with a merge function of ", bucket.merge.size(), " bytes"));
 }
 
-absl::Status stands_in_the_way(const Definition& other) {
+absl::Status stands_in_the_way(const BucketDefinition& other) {
   if (!other.proposed)
     return absl::AlreadyExistsError(
-        absl::StrCat("there is ", in_words(other.bucket), ", and a bucket never changes"));
+        absl::StrCat("there is ", in_words(other.bucket),
+                     ", and a bucket never changes, except by `kv bucket set`"));
   return absl::AbortedError(absl::StrCat(
       in_words(other.bucket),
       " is being made at the same time, or was left half made; try again, or make that one, or "
@@ -153,6 +65,9 @@ bool is_wanted(const storage::Bucket& wanted, const v1::Bucket& request,
   storage::Bucket either = wanted;
   if (!names_layout(request)) either.layout = found.layout;
   if (!request.lasting_counters()) either.rejects_counters = found.rejects_counters;
+  // A program that creates its bucket at each start must go on working after a change of the TTL.
+  if (found.created_ttl_ms == wanted.ttl_ms) either.ttl_ms = found.ttl_ms;
+  either.created_ttl_ms = found.created_ttl_ms;
   return found == either;
 }
 
@@ -185,6 +100,13 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
     return absl::InvalidArgumentError("a database is either sharded or has hash slots; choose one");
   if (bucket.lasting_counters() && !is_expiring_map(bucket))
     return absl::InvalidArgumentError("lasting counters go with policy map and a TTL only");
+  if (bucket.separator().size() > kMaxSeparatorBytes ||
+      bucket.separator().find('\0') != std::string::npos)
+    return absl::InvalidArgumentError(
+        absl::StrCat("a separator has 1 to ", kMaxSeparatorBytes, " bytes, and no zero byte"));
+  if (!bucket.separator().empty() && *policy == PolicyKind::kRedis)
+    return absl::InvalidArgumentError(
+        "a Redis database has no separator; hash tags keep its keys together");
   if (const absl::Status replicas = check_replicas(ring, bucket.n()); !replicas.ok())
     return absl::InvalidArgumentError(replicas.message());
   return storage::Bucket{*policy,
@@ -193,40 +115,34 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
                          bucket.merge(),
                          bucket.n() == ring.n() ? 0 : bucket.n(),
                          requested_layout(bucket, *policy),
-                         is_expiring_map(bucket) && !bucket.lasting_counters()};
+                         is_expiring_map(bucket) && !bucket.lasting_counters(),
+                         bucket.separator()};
 }
 
-bool is_ok(const ClientReadReply& reply) { return reply.code == absl::StatusCode::kOk; }
-bool is_ok(const WriteResult& result) { return result.outcome == Outcome::kApplied; }
 bool has_code(const v1::Failure& failure, absl::StatusCode code) {
   return failure.code() == static_cast<int>(code);
 }
 
 std::optional<storage::Bucket> definition_in(const ClientReadReply& reply) {
-  return is_ok(reply) ? definition_in(reply.items.at(0)) : std::nullopt;
+  return is_ok(reply) ? CatalogEntry(reply.items.at(0)).bucket() : std::nullopt;
 }
 
-// A definition or proposal that differs from `bucket`.
-std::optional<Definition> rival_in(const ReadItem& item, const storage::Bucket& bucket) {
-  for (const Version& version : item.versions)
-    if (auto other = decode(version); other.has_value() && other->bucket != bucket) return other;
-  return std::nullopt;
+absl::Status being_deleted(const std::string& name) {
+  return absl::UnavailableError(
+      absl::StrCat("a bucket \"", name,
+                   "\" was dropped, and its name is free once every node has confirmed and its "
+                   "keys are deleted; `kv bucket drop ",
+                   name, "` waits for that"));
 }
 
-bool has_definition_or_proposal(const ReadItem& item) {
-  return std::any_of(item.versions.begin(), item.versions.end(),
-                     [](const Version& version) { return decode(version).has_value(); });
-}
-
-template <typename Request>
-Task<ClientReadReply> read_from(Shard& shard, Request request) {
-  return Task<ClientReadReply>([&shard, request](const auto& done) {
-    if (shard.submit(request, done)) return;
-    ClientReadReply rejected;
-    rejected.code = queue_full().code();
-    rejected.message = std::string(queue_full().message());
-    done(std::move(rejected));
-  });
+absl::Status check_ttl_change(const storage::Bucket& bucket, std::uint64_t ttl_ms) {
+  if (ttl_ms == 0 && bucket.ttl_ms > 0 && policy(bucket.policy).takes_numbers())
+    return absl::InvalidArgumentError(
+        absl::StrCat("a bucket of policy ", std::string(policy(bucket.policy).name()),
+                     " cannot lose its TTL, because writes must keep finding their key's window; "
+                     "set a long TTL instead"));
+  // Redis clients could no longer select a strict database with a TTL.
+  return check_ttl(ttl_ms, is_redis_database(bucket) ? PolicyKind::kRedis : bucket.policy);
 }
 
 // For Task::start(): hands its result to a callback of the public interface.
@@ -238,19 +154,6 @@ auto unpacked_for(std::function<void(const T&, const v1::Failure&)> done) {
 }
 
 }  // namespace
-
-v1::Bucket to_proto(const storage::Bucket& bucket) {
-  v1::Bucket out;
-  out.set_name(bucket.name);
-  out.set_policy(std::string(policy(bucket.policy).name()));
-  out.set_ttl_ms(static_cast<std::uint64_t>(bucket.ttl_ms));
-  out.set_merge(bucket.merge);
-  out.set_n(bucket.n);
-  out.set_spread(bucket.policy == PolicyKind::kRedis && bucket.layout == BucketLayout::kHashed);
-  out.set_slots(bucket.layout == BucketLayout::kSlots);
-  if (is_expiring_map(out)) out.set_lasting_counters(!bucket.rejects_counters);
-  return out;
-}
 
 std::uint64_t Buckets::catalog_changes() const {
   return shards_.of(ring_.catalog()).catalog_changes();
@@ -325,8 +228,8 @@ Task<Buckets::BucketResult> Buckets::read_definition(std::string name, std::opti
                                                      std::uint64_t changes,
                                                      Instant deadline) const {
   if (const auto database = declared(name); database.has_value()) {
-    const ClientReadReply own = co_await read(name, Level::kOne, deadline);
-    if (is_ok(own) && !has_drop_mark(own.items.at(0))) {
+    const ClientReadReply own = co_await catalog_.read(name, Level::kOne, deadline);
+    if (is_ok(own) && !CatalogEntry(own.items.at(0)).has_drop_mark()) {
       const auto made = definition_in(own);
       const Known found{made.value_or(*database), changes, !made.has_value()};
       remember(found);
@@ -335,7 +238,7 @@ Task<Buckets::BucketResult> Buckets::read_definition(std::string name, std::opti
   }
   if (before.has_value()) {
     // Most changes are of other buckets, which this node's own copy tells without asking others.
-    const ClientReadReply here = co_await read(name, Level::kOne, deadline);
+    const ClientReadReply here = co_await catalog_.read(name, Level::kOne, deadline);
     if (definition_in(here) == before->bucket) {
       remember({before->bucket, changes});
       co_return {before->bucket};
@@ -344,9 +247,9 @@ Task<Buckets::BucketResult> Buckets::read_definition(std::string name, std::opti
   const absl::Status named = check_bucket_name(name);
   if (!named.ok()) co_return {.failure = not_applied(named)};
 
-  // Definitions never change, so one that is here need not be confirmed by another region.
+  // Only the TTL of a definition changes, so one that is here need not be confirmed by another region.
   if (ring_.has_regions()) {
-    const ClientReadReply near = co_await read(name, Level::kOne, deadline);
+    const ClientReadReply near = co_await catalog_.read(name, Level::kOne, deadline);
     const auto found = definition_in(near);
     if (found.has_value() && check_replicas(ring_, found->n).ok()) {
       remember({*found, changes});
@@ -354,7 +257,7 @@ Task<Buckets::BucketResult> Buckets::read_definition(std::string name, std::opti
     }
   }
 
-  const ClientReadReply asked = co_await read(name, Level::kQuorum, deadline);
+  const ClientReadReply asked = co_await catalog_.read(name, Level::kQuorum, deadline);
   if (is_ok(asked)) {
     const auto bucket = definition_in(asked);
     const absl::Status usable =
@@ -365,7 +268,7 @@ Task<Buckets::BucketResult> Buckets::read_definition(std::string name, std::opti
   }
 
   // On the small side of a partition this node's own copy has to do.
-  const ClientReadReply here = co_await read(name, Level::kOne, deadline);
+  const ClientReadReply here = co_await catalog_.read(name, Level::kOne, deadline);
   const auto own = definition_in(here);
   if (own.has_value() && check_replicas(ring_, own->n).ok()) co_return {*own};
   const absl::Status why(asked.code, absl::StrCat("bucket \"", name, "\": ", asked.message));
@@ -382,11 +285,15 @@ absl::StatusOr<storage::Bucket> Buckets::preview(const v1::Bucket& bucket) const
   if (wanted->is_single_partition() && is_declared_with_slots(wanted->name))
     wanted->layout = BucketLayout::kSlots;
   // An older node would take it for a sharded database, and look for its keys in other partitions.
-  if (wanted->layout == BucketLayout::kSlots && ring_.format() < kSlotsFormat)
-    return absl::FailedPreconditionError(absl::StrCat(
-        "a database with hash slots needs disk format ", kSlotsFormat,
-        ", and the cluster has format ", ring_.format(),
-        ". A new cluster gets it once all nodes run, and an older one by `kv cluster upgrade`"));
+  absl::Status format;
+  if (wanted->layout == BucketLayout::kSlots)
+    format = check_format(ring_, kSlotsFormat, "a database with hash slots");
+  if (!wanted->separator.empty())
+    format = check_format(ring_, kKeyGroupsFormat, "a bucket with a separator");
+  // An older node would make the numbers last.
+  if (wanted->ttl_ms > 0 && policy(wanted->policy).takes_numbers())
+    format = check_format(ring_, kKeyGroupsFormat, "a TTL under the policies counter, max and min");
+  if (!format.ok()) return format;
   if (wanted->is_single_partition() && !may_be_single_partition())
     wanted->layout = BucketLayout::kHashed;
   // An older node would store counters all the same, and a backup of them could not be restored.
@@ -422,10 +329,10 @@ Task<Buckets::BucketResult> Buckets::find_or_make(v1::Bucket request, Instant de
 
   // A database with another layout will do, if one is being made or was left half made.
   if (!has_code(made.failure, absl::StatusCode::kAborted)) co_return made;
-  const ClientReadReply seen = co_await read(bucket->name, Level::kQuorum, deadline);
+  const ClientReadReply seen = co_await catalog_.read(bucket->name, Level::kQuorum, deadline);
   if (!is_ok(seen)) co_return made;
   // If the rival has withdrawn its proposal too, the same database is proposed again.
-  const std::optional<Definition> rival = rival_in(seen.items.at(0), *bucket);
+  const auto rival = CatalogEntry(seen.items.at(0)).rival_of(*bucket);
   if (rival.has_value() && rival->bucket.policy == PolicyKind::kRedis)
     bucket->layout = rival->bucket.layout;
   if (bucket->is_single_partition() && !may_be_single_partition()) co_return made;
@@ -465,27 +372,29 @@ Task<Buckets::BucketResult> Buckets::make(storage::Bucket bucket, Instant deadli
   const absl::Status is_free = co_await free_name(bucket.name, deadline);
   if (!is_free.ok()) co_return {.failure = not_applied(is_free)};
   const WriteResult proposed =
-      co_await write(bucket.name, encode(bucket, true), std::nullopt, deadline);
+      co_await catalog_.write(bucket.name, encode_definition(bucket, true), std::nullopt, deadline);
   if (!is_ok(proposed)) co_return {.failure = to_failure(proposed, "")};
 
-  const ClientReadReply seen = co_await read(bucket.name, Level::kQuorum, deadline);
+  const ClientReadReply seen = co_await catalog_.read(bucket.name, Level::kQuorum, deadline);
   if (!is_ok(seen)) co_return {.failure = to_failure(seen)};
   const ReadItem& item = seen.items.at(0);
-  const std::optional<Definition> rival = rival_in(item, bucket);
-  if (rival.has_value()) {
-    co_await withdraw(bucket.name, proposed.dot, deadline);
-    co_return {.failure = not_applied(stands_in_the_way(*rival))};
+  const CatalogEntry entry(item);
+  const auto rival = entry.rival_of(bucket);
+  if (rival.has_value() || !entry.deletions().empty()) {
+    co_await catalog_.withdraw(bucket.name, proposed.dot, deadline);
+    co_return {.failure = not_applied(rival.has_value() ? stands_in_the_way(*rival)
+                                                        : being_deleted(bucket.name))};
   }
 
   const std::uint64_t changes = catalog_changes();
   const WriteResult defined =
-      co_await write(bucket.name, encode(bucket, false), item.token, deadline);
+      co_await catalog_.write(bucket.name, encode_definition(bucket, false), item.token, deadline);
   if (!is_ok(defined)) co_return {.failure = to_failure(defined, "")};
   remember({bucket, changes});
   co_return {bucket};
 }
 
-void Buckets::drop(const std::string& name, Instant deadline, DropDone done) const {
+absl::Status Buckets::check_droppable(const std::string& name) const {
   absl::Status named = check_bucket_name(name);
   if (name == storage::default_bucket().name)
     named = absl::InvalidArgumentError(
@@ -494,22 +403,29 @@ void Buckets::drop(const std::string& name, Instant deadline, DropDone done) con
     named = absl::FailedPreconditionError(
         absl::StrCat("the configuration declares \"", name,
                      "\": remove it from redis_databases on every node before you drop it"));
-  if (!named.ok()) return done({}, not_applied(named));
+  return named;
+}
+
+void Buckets::drop(const std::string& name, Instant deadline, DropDone done) const {
+  if (const absl::Status named = check_droppable(name); !named.ok())
+    return done({}, not_applied(named));
   mark_dropped(name, deadline).start(unpacked_for(std::move(done)));
 }
 
 Task<ValueOrFailure<v1::DropBucketResponse>> Buckets::mark_dropped(std::string name,
                                                                    Instant deadline) const {
-  const ClientReadReply seen = co_await read(name, Level::kQuorum, deadline);
+  const ClientReadReply seen = co_await catalog_.read(name, Level::kQuorum, deadline);
   if (!is_ok(seen)) co_return {.failure = to_failure(seen)};
   const ReadItem& item = seen.items.at(0);
-  if (has_definition_or_proposal(item)) {
+  const CatalogEntry entry(item);
+  if (entry.has_definition_or_proposal() && entry.deletions().empty()) {
     // First, so that a later bucket of that name cannot inherit it.
     const v1::Failure kept = co_await remove_limit(name, deadline);
     if (kept.code() != 0) co_return {.failure = kept};
-    const WriteResult marked = co_await write(name, drop_mark(name), item.token, deadline);
+    const WriteResult marked =
+        co_await catalog_.write(name, encode_drop_mark(name), item.token, deadline);
     if (!is_ok(marked)) co_return {.failure = to_failure(marked, "")};
-  } else if (!has_drop_mark(item)) {
+  } else if (!entry.has_drop_mark()) {
     co_return {.failure = not_applied(no_such_bucket(name))};
   }
   const absl::Status is_free = co_await free_name(name, deadline);
@@ -520,12 +436,14 @@ Task<ValueOrFailure<v1::DropBucketResponse>> Buckets::mark_dropped(std::string n
 }
 
 Task<absl::Status> Buckets::free_name(std::string name, Instant deadline) const {
-  const ClientReadReply seen = co_await read(name, Level::kQuorum, deadline);
+  const ClientReadReply seen = co_await catalog_.read(name, Level::kQuorum, deadline);
   if (!is_ok(seen)) co_return absl::Status(seen.code, seen.message);
   const ReadItem& item = seen.items.at(0);
-  if (!has_drop_mark(item)) co_return absl::OkStatus();
+  const CatalogEntry entry(item);
+  if (!entry.deletions().empty()) co_return being_deleted(name);
+  if (!entry.has_drop_mark()) co_return absl::OkStatus();
   const WriteResult marked =
-      co_await write(name, drop_mark(name), item.token, deadline, Level::kAll);
+      co_await catalog_.write(name, encode_drop_mark(name), item.token, deadline, Level::kAll);
   if (!is_ok(marked))
     co_return absl::Status(
         marked.code,
@@ -533,75 +451,57 @@ Task<absl::Status> Buckets::free_name(std::string name, Instant deadline) const 
                      "\" was dropped, and its name is free once every node has confirmed; now ",
                      absl::StripSuffix(marked.message, "; not applied")));
   // Should this fail, the next who wants the name does it all again.
-  co_await withdraw(name, marked.dot, deadline);
+  co_await catalog_.withdraw(name, marked.dot, deadline);
   co_return absl::OkStatus();
 }
 
-void Buckets::list(Instant deadline, BucketsDone done, Level level) const {
-  read_all(level, deadline).start(unpacked_for(std::move(done)));
+// With all nodes up, each has the new TTL when this returns.
+Task<ValueOrFailure<v1::Bucket>> Buckets::set_ttl(v1::SetBucketTtlRequest request,
+                                                  Instant deadline) const {
+  const std::string& name = request.name();
+  absl::Status valid = check_bucket_name(name);
+  if (name == storage::default_bucket().name)
+    valid =
+        absl::InvalidArgumentError("the bucket \"default\" cannot have a TTL; create one that has");
+  valid.Update(check_format(ring_, kKeyGroupsFormat, "a change of a bucket's TTL"));
+  if (!valid.ok()) co_return {.failure = not_applied(valid)};
+  const ClientReadReply seen = co_await catalog_.read(name, Level::kQuorum, deadline);
+  if (!is_ok(seen)) co_return {.failure = to_failure(seen)};
+  const CatalogEntry entry(seen.items.at(0));
+  valid = entry.bucket().has_value() ? check_ttl_change(*entry.bucket(), request.ttl_ms())
+                                     : no_such_bucket(name);
+  if (!valid.ok()) co_return {.failure = not_applied(valid)};
+
+  storage::Bucket bucket = *entry.bucket();
+  bucket.ttl_ms = static_cast<std::int64_t>(request.ttl_ms());
+  bucket.rejects_counters &= bucket.ttl_ms > 0;  // Once a map may hold counters, it always may.
+  const std::string change = encode_ttl_change(bucket);
+  Token replaced{entry.ttl_changes(), seen.items.at(0).token.hlc};
+  const WriteResult written = co_await catalog_.write(name, change, replaced, deadline);
+  if (!is_ok(written)) co_return {.failure = to_failure(written, "")};
+  replaced.context.add(written.dot);
+  co_await catalog_.write(name, change, replaced, deadline, Level::kAll);
+  co_return {to_proto(bucket)};
 }
 
-Task<ValueOrFailure<std::vector<storage::Bucket>>> Buckets::read_all(Level level,
-                                                                     Instant deadline) const {
+void Buckets::list(Instant deadline, BucketsDone done, Level level) const {
+  catalog_.read_all(level, deadline)
+      .start(
+          [this, done = std::move(done)](const ValueOrFailure<std::vector<CatalogEntry>>& entries) {
+            if (entries.failure.code() != 0) return done({}, entries.failure);
+            done(buckets_in(entries.value), {});
+          });
+}
+
+std::vector<storage::Bucket> Buckets::buckets_in(const std::vector<CatalogEntry>& entries) const {
   std::vector<storage::Bucket> all(1, storage::default_bucket());
-  const std::string end = storage::prefix_end(key_of(""));
-  for (std::string from = key_of("");;) {
-    const ClientReadReply page = co_await scan(from, end, level, deadline);
-    if (!is_ok(page)) co_return {.failure = to_failure(page)};
-    for (const ReadItem& item : page.items)
-      if (auto bucket = definition_in(item); bucket.has_value()) all.push_back(*bucket);
-    if (!page.more) break;
-    from = storage::next_key(page.last);
-  }
+  for (const CatalogEntry& entry : entries)
+    if (entry.bucket().has_value()) all.push_back(*entry.bucket());
   for (storage::Bucket& database : declared())
     if (std::ranges::count(all, database.name, &storage::Bucket::name) == 0)
       all.push_back(std::move(database));
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
-  co_return {std::move(all)};
-}
-
-Task<ClientReadReply> Buckets::read(const std::string& name, Level level, Instant deadline) const {
-  return read_from(shards_.of(ring_.catalog()),
-                   ClientGet{0, ring_.catalog(), key_of(name), level, deadline});
-}
-
-Task<ClientReadReply> Buckets::scan(std::string from, std::string end, Level level,
-                                    Instant deadline) const {
-  return read_from(shards_.of(ring_.catalog()),
-                   ClientScan{0, ring_.catalog(), std::move(from), std::move(end),
-                              static_cast<std::uint32_t>(kMaxScanPageItems),
-                              static_cast<std::uint32_t>(kMaxScanPageBytes), level, deadline});
-}
-
-Task<WriteResult> Buckets::write(const std::string& name, std::optional<std::string> value,
-                                 std::optional<Token> token, Instant deadline, Level level) const {
-  return write_key(key_of(name), std::move(value), std::move(token), deadline, level);
-}
-
-Task<WriteResult> Buckets::write_key(std::string storage_key, std::optional<std::string> value,
-                                     std::optional<Token> token, Instant deadline,
-                                     Level level) const {
-  const ClientWrite request{{.key = std::move(storage_key),
-                             .value = std::move(value),
-                             .token = std::move(token),
-                             .level = level,
-                             .durability = Durability::kDisk},
-                            0,
-                            ring_.catalog(),
-                            deadline};
-  return Task<WriteResult>([this, request](const auto& done) {
-    const auto answer = [done](const ClientWriteReply& reply) { done(reply.result); };
-    if (shards_.of(ring_.catalog()).submit(request, answer)) return;
-    WriteResult rejected;
-    rejected.code = queue_full().code();
-    rejected.message = std::string(queue_full().message());
-    done(std::move(rejected));
-  });
-}
-
-// Deletes the version that this node has written, and no other.
-Task<WriteResult> Buckets::withdraw(const std::string& name, Dot own, Instant deadline) const {
-  return write(name, std::nullopt, Token{Clock{own}, Hlc{}}, deadline);
+  return all;
 }
 
 }  // namespace kv

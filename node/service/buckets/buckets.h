@@ -1,5 +1,5 @@
 // The buckets of the cluster: their definitions live in the catalog, the partition that every node holds (ring.h), one key
-// each, and never change. The size limits of Redis databases are entries of their own (bucket_limits.cc).
+// each, and only their TTL changes. The size limits of Redis databases are entries of their own (bucket_limits.cc).
 //
 // A definition is an object of policy siblings, so that nothing decides silently between two that are made at the same time:
 // whoever makes one *proposes* it at QUORUM and reads at QUORUM. Of two at least one sees the other's. Who sees another takes its
@@ -30,6 +30,7 @@
 #include "node/base/mutex.h"
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shard.h"
+#include "node/service/buckets/bucket_catalog.h"
 #include "node/service/merge/merging.h"
 #include "node/service/task.h"
 #include "node/storage/keys.h"
@@ -41,12 +42,6 @@ using BucketDone = std::function<void(const storage::Bucket&, const v1::Failure&
 using DropDone = std::function<void(const v1::DropBucketResponse&, const v1::Failure&)>;
 using BucketsDone = std::function<void(const std::vector<storage::Bucket>&, const v1::Failure&)>;
 
-template <typename T>
-struct ValueOrFailure {
-  T value{};
-  v1::Failure failure{};  // with code 0, the value is there
-};
-
 class Buckets {
  public:
   enum class Novelty { kRedis, kWhole, kStrict, kLimits, kRejectedCounters };
@@ -55,7 +50,11 @@ class Buckets {
 
   // What is given by reference outlives it.
   Buckets(const Shards& shards, const Ring& ring, const Merging& merging, OlderNode older_node)
-      : shards_(shards), ring_(ring), merging_(merging), older_node_(std::move(older_node)) {}
+      : shards_(shards),
+        ring_(ring),
+        catalog_(shards, ring),
+        merging_(merging),
+        older_node_(std::move(older_node)) {}
 
   // Names of single-partition Redis databases that exist unless the catalog says otherwise. Before
   // the first request.
@@ -78,6 +77,11 @@ class Buckets {
 
   // Removes the definition; the keys are left. NOT_FOUND: there is none.
   void drop(const std::string& name, Instant deadline, DropDone done) const;
+  // Returns why no bucket of that name may be dropped or deleted (bucket_deleter.h). Asks nobody.
+  absl::Status check_droppable(const std::string& name) const;
+
+  // Changes the TTL of later writes.
+  Task<ValueOrFailure<v1::Bucket>> set_ttl(v1::SetBucketTtlRequest request, Instant deadline) const;
 
   // Ascending by name. At level ONE only this node's own copy of the catalog is read, which may lack the latest.
   void list(Instant deadline, BucketsDone done, Level level = Level::kQuorum) const;
@@ -89,6 +93,7 @@ class Buckets {
   // This node's shards know the limit when it ends. Those of other nodes follow their catalogs.
   Task<ValueOrFailure<v1::Bucket>> set_limit(v1::SetBucketLimitRequest request,
                                              Instant deadline) const;
+  Task<v1::Failure> remove_limit(std::string name, Instant deadline) const;
   // Why set_limit() would reject the request, if the bucket were created first. Asks nobody.
   absl::Status preview_limit(const v1::Bucket& bucket,
                              const v1::SetBucketLimitRequest& request) const;
@@ -136,28 +141,16 @@ class Buckets {
                                                             Instant deadline) const;
   // Sees to it that no node uses a dropped definition of that name; or why some may.
   Task<absl::Status> free_name(std::string name, Instant deadline) const;
-  Task<ValueOrFailure<std::vector<storage::Bucket>>> read_all(Level level, Instant deadline) const;
+  std::vector<storage::Bucket> buckets_in(const std::vector<CatalogEntry>& entries) const;
 
   Task<ClientReadReply> read_limits(Level level, Instant deadline) const;
-  Task<v1::Failure> remove_limit(std::string name, Instant deadline) const;
   Task<bool> tell_limits() const;  // false: they could not be read
   // `changes`: of the catalog, before they were read.
   void post_limits(const redis::SizeLimits& limits, std::uint64_t changes) const;
 
-  // Requests to the catalog.
-  Task<ClientReadReply> read(const std::string& name, Level level, Instant deadline) const;
-  Task<ClientReadReply> scan(std::string from, std::string end, Level level,
-                             Instant deadline) const;
-  Task<WriteResult> write(const std::string& name, std::optional<std::string> value,
-                          std::optional<Token> token, Instant deadline,
-                          Level level = Level::kQuorum) const;
-  Task<WriteResult> write_key(std::string storage_key, std::optional<std::string> value,
-                              std::optional<Token> token, Instant deadline,
-                              Level level = Level::kQuorum) const;
-  Task<WriteResult> withdraw(const std::string& name, Dot own, Instant deadline) const;
-
   const Shards& shards_;
   const Ring& ring_;
+  const BucketCatalog catalog_;
   const Merging& merging_;
   const OlderNode older_node_;
   mutable SharedMutex mutex_;
@@ -172,7 +165,6 @@ class Buckets {
   mutable std::atomic<std::uint64_t> limits_asked_{0};  // catalog_changes() then, plus 1
 };
 
-v1::Bucket to_proto(const storage::Bucket& bucket);
 std::string limit_change_in_words(const v1::SetBucketLimitRequest& request);  // for the audit log
 
 }  // namespace kv

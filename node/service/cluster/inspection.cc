@@ -147,7 +147,8 @@ void Inspection::explain(const v1::ExplainRequest& request, Instant deadline,
                   if (unknown.code() != 0) return done({}, unknown);
                   auto key = checked_key(bucket, request.key());
                   if (!key.ok()) return done({}, not_applied(key.status()));
-                  const Partition partition = ring_.partition_of(*key, bucket.n);
+                  const Partition partition =
+                      ring_.partition_of(storage::placement_of(bucket, request.key()), bucket.n);
                   v1::ExplainResponse response;
                   response.set_id(ring_.node_id(self_));
                   response.set_policy(std::string(policy(bucket.policy).name()));

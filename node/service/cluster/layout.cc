@@ -22,6 +22,7 @@ v1::LayoutResponse::Bucket placed(const storage::Bucket& bucket, std::uint32_t n
   out.set_prefix(hashed.substr(0, at));
   out.set_suffix(hashed.substr(at + key.size()));
   out.set_n(n);
+  out.set_separator(bucket.separator);
   return out;
 }
 
@@ -70,7 +71,7 @@ void Layout::tell(const v1::LayoutRequest& request, Instant deadline,
     response.set_cluster(cluster_);
     for (const storage::Bucket& bucket : buckets)
       if (bucket.policy != PolicyKind::kRedis)
-        *response.add_buckets() =
+        *(bucket.separator.empty() ? response.add_buckets() : response.add_grouped_buckets()) =
             placed(bucket, bucket.n > 0 ? bucket.n : static_cast<std::uint32_t>(ring.n()));
     response.set_version(stable_hash(response.SerializeAsString()) | 1);
     if (response.version() == known) {

@@ -18,9 +18,10 @@ using BatchOperation = v1::BatchRequest::Operation;
 // The key, the bucket, and the element or field of a collection, which is empty for the whole key.
 using BatchTarget = std::tuple<std::string_view, std::string_view, std::string>;
 
-std::string leaf_name(const v1::UpdateRequest& update) {
-  if (!update.has_leaf()) return "";
-  const v1::Leaf& leaf = update.leaf();
+template <typename Request>
+std::string leaf_name(const Request& request) {
+  if (!request.has_leaf()) return "";
+  const v1::Leaf& leaf = request.leaf();
   std::string name;
   for (const std::string& field : leaf.path()) absl::StrAppend(&name, field.size(), ":", field);
   // The policy "set" may be left out.
@@ -31,7 +32,7 @@ BatchTarget target_of(const BatchOperation& operation) {
   const auto of = [&](const auto& request) -> BatchTarget {
     const bool is_default = request.bucket() == storage::default_bucket().name;
     return {request.key(), is_default ? std::string_view() : request.bucket(),
-            leaf_name(operation.update())};
+            operation.has_get() ? leaf_name(operation.get()) : leaf_name(operation.update())};
   };
   if (operation.has_put()) return of(operation.put());
   if (operation.has_delete_()) return of(operation.delete_());
@@ -49,6 +50,8 @@ enum class OrderClass : std::uint8_t {
 OrderClass order_class(const BatchOperation& operation, PolicyKind kind, bool is_addressed_whole) {
   if (operation.has_get()) return OrderClass::kGet;
   if (operation.has_update()) {
+    if (operation.update().has_touch() || operation.update().has_delete_if_exists())
+      return OrderClass::kOther;
     // Its neighbours may be about other leaves, which it does not overwrite.
     if (is_addressed_whole && operation.update().has_leaf()) return OrderClass::kOther;
     return operation.update().has_add() ? OrderClass::kCommuting : OrderClass::kOverwrite;

@@ -11,7 +11,9 @@
 #include "node/runtime/shard/clock.h"
 #include "node/service/convert.h"
 #include "node/service/operations/batch_call.h"
+#include "node/service/operations/leaf_calls.h"
 #include "node/service/operations/page_call.h"
+#include "node/service/operations/stored_by.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -52,44 +54,49 @@ absl::Status check_batch(const v1::BatchRequest& request) {
   return absl::OkStatus();
 }
 
-// How long a value is shown that this request stores in the bucket, by what it says or by what the bucket does. `kind`: of the
-// value, which in a map is a leaf's.
-template <typename Request>
-absl::StatusOr<std::int64_t> time_to_live(const Request& request, PolicyKind kind,
-                                          const storage::Bucket& bucket) {
-  std::uint64_t ttl_ms = request.ttl_ms();
-  if (request.expires_ms() != 0) {
-    const std::int64_t now_ms = corrected_now().earliest().ms;
-    const absl::Status end = check_not_expired(request.expires_ms(), now_ms);
-    if (!end.ok()) return end;
-    ttl_ms = static_cast<std::uint64_t>(request.expires_ms() - now_ms);
-  }
-  const absl::Status status = check_ttl(ttl_ms, kind);
-  if (!status.ok()) return status;
-  return ttl_ms > 0 ? static_cast<std::int64_t>(ttl_ms) : bucket.ttl_ms;
-}
-
-// The storage key that a write means.
+// The storage key that a request means.
 template <typename Request>
 absl::StatusOr<std::string> key_in(const storage::Bucket& bucket, const Request& request) {
+  if constexpr (requires { request.leaf(); }) {
+    if (request.has_leaf()) {
+      const auto leaf = to_leaf(request.leaf());
+      if (!leaf.ok()) return leaf.status();
+      return checked_leaf(bucket, request.key(), *leaf);
+    }
+  }
   return checked_key(bucket, request.key());
 }
-absl::StatusOr<std::string> key_in(const storage::Bucket& bucket,
-                                   const v1::UpdateRequest& request) {
-  if (!request.has_leaf()) return checked_key(bucket, request.key());
-  const auto leaf = to_leaf(request.leaf());
-  if (!leaf.ok()) return leaf.status();
-  return checked_leaf(bucket, request.key(), *leaf);
+
+template <typename Request>
+bool takes_bucket_ttl(const Request& request, const KeyWrite& write) {
+  const bool is_counter_in_map =
+      storage::has_paths(PolicyKind{write.key.front()}) && storage::policy_of(write.key).adds();
+  return write.value.has_value() && request.ttl_ms() == 0 && !request.lasting() &&
+         !is_counter_in_map;
 }
 
-v1::WriteResponse response_to(const ClientWriteReply& reply, const Ring& ring,
-                              const std::string& token, const std::string& session) {
+// Most buckets place a key by its storage key, which the caller has already built.
+Partition partition_for(const Ring& ring, const storage::Bucket& bucket, std::string_view user_key,
+                        std::string_view storage_key) {
+  return ring.partition_of(bucket.separator.empty() ? storage::placement_of(storage_key)
+                                                    : storage::placement_of(bucket, user_key),
+                           bucket.n);
+}
+
+absl::Status check_order(const Ring& ring, const storage::Bucket& bucket,
+                         const v1::ScanRequest& scan) {
+  if (!scan.reverse()) return absl::OkStatus();
+  if (bucket.policy == PolicyKind::kRedis || !scan.snapshot().empty())
+    return absl::InvalidArgumentError(
+        "a Redis database or a snapshot cannot be scanned in reverse; scan it forwards");
+  return check_format(ring, kKeyGroupsFormat, "a reverse scan");
+}
+
+// The answer to a touch or a conditional delete that has found no value.
+v1::WriteResponse absent_response(const std::string& session) {
   v1::WriteResponse response;
-  if (!session.empty()) response.set_session(session);
-  *response.mutable_dot() = to_proto(reply.result.dot);
-  response.set_token(token);
-  response.set_acks(reply.result.acks);
-  response.set_coordinator(ring.node_id(reply.coordinator));
+  response.set_absent(true);
+  response.set_session(session);
   return response;
 }
 
@@ -109,6 +116,11 @@ Level Operations::level_of(v1::Level named, const storage::Bucket& bucket,
   return level == Level::kLocal && !ring_.has_regions() ? Level::kQuorum : level;
 }
 
+absl::StatusOr<std::optional<Session>> Operations::session_from(bool is_given,
+                                                                std::string_view bytes) const {
+  return checked_session(is_given, bytes, ring_.all_partitions());
+}
+
 void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone done,
                      const Bill& bill) const {
   buckets_.find(
@@ -116,13 +128,16 @@ void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone do
       [=, this, &request, done = std::move(done)](const storage::Bucket& bucket,
                                                   const v1::Failure& unknown) mutable {
         if (unknown.code() != 0) return done({}, unknown);
+        if (bucket.policy == PolicyKind::kRedis && request.has_leaf())
+          return done(
+              {}, not_applied(absl::InvalidArgumentError("a get in a Redis database cannot name an "
+                                                         "element or field; use a Redis client")));
         if (bucket.policy == PolicyKind::kRedis) return get_string(bucket, request, deadline, done);
-        auto key = checked_key(bucket, request.key());
+        auto key = key_in(bucket, request);
         if (!key.ok()) return done({}, not_applied(key.status()));
-        auto session =
-            checked_session(request.has_session(), request.session(), ring_.all_partitions());
+        auto session = session_from(request.has_session(), request.session());
         if (!session.ok()) return done({}, not_applied(session.status()));
-        const Partition partition = ring_.partition_of(*key, bucket.n);
+        const Partition partition = partition_for(ring_, bucket, request.key(), *key);
         ClientGet get{0, partition, *std::move(key), level_of(request.level(), bucket), deadline};
         read(std::move(get), *std::move(session), merged(bucket, std::move(done), bill));
       });
@@ -156,86 +171,25 @@ void Operations::put(v1::PutRequest& request, Instant deadline, WriteDone done,
       [&request](const storage::Bucket& bucket) { return stored_by(request, bucket); }, bill);
 }
 
-absl::StatusOr<KeyWrite> Operations::stored_by(v1::PutRequest& request,
-                                               const storage::Bucket& bucket) {
-  if (bucket.policy == PolicyKind::kCounter)
-    return absl::InvalidArgumentError(
-        absl::StrCat("bucket \"", bucket.name, "\" holds counters: they are added to, not put"));
-  if (bucket.policy == PolicyKind::kFlag && request.value() == "false") return KeyWrite{};
-  if (bucket.policy == PolicyKind::kFlag && request.value() != "true")
-    return absl::InvalidArgumentError(absl::StrCat(
-        "bucket \"", bucket.name, "\" holds flags: they are put to \"true\" or \"false\""));
-  const auto ttl_ms = time_to_live(request, bucket.policy, bucket);
-  if (!ttl_ms.ok()) return ttl_ms.status();
-  return KeyWrite{.value = std::move(*request.mutable_value()),
-                  .ttl_ms = *ttl_ms,
-                  .expires_ms = request.expires_ms(),
-                  .is_restored = request.restored()};
-}
-
 void Operations::del(const v1::DeleteRequest& request, Instant deadline, WriteDone done) const {
   change(request, request.token(), to_condition(request.condition()), deadline, std::move(done),
          [](const storage::Bucket&) { return absl::StatusOr<KeyWrite>(absl::in_place); });
 }
 
 void Operations::update(const v1::UpdateRequest& request, Instant deadline, WriteDone done) const {
-  change(request, "", Condition::kAlways, deadline, std::move(done),
+  if (request.has_touch() || request.has_delete_if_exists()) {
+    const absl::Status format = check_format(
+        ring_, kKeyGroupsFormat, request.has_touch() ? "a touch" : "a delete if the key exists");
+    if (!format.ok()) return done({}, not_applied(format));
+  }
+  change(request, "", request.has_delete_if_exists() ? Condition::kPresent : Condition::kAlways,
+         deadline, std::move(done),
          [&request](const storage::Bucket& bucket) { return stored_by(request, bucket); });
 }
 
-absl::StatusOr<KeyWrite> Operations::stored_by(const v1::UpdateRequest& request,
-                                               const storage::Bucket& bucket) {
-  const auto leaf = to_leaf(request.leaf());
-  if (!leaf.ok()) return leaf.status();
-  const PolicyKind kind = storage::is_collection(bucket.policy) ? leaf->policy : bucket.policy;
-  const auto refused = [&](const char* only) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("bucket \"", bucket.name, "\": this is of policy ",
-                     std::string(policy(kind).name()), "; only ", only));
-  };
-  const auto ttl_ms = time_to_live(request, kind, bucket);
-  if (!ttl_ms.ok()) return ttl_ms.status();
-  const bool is_mark = kind == PolicyKind::kSet || kind == PolicyKind::kFlag;
-  switch (request.operation_case()) {
-    case v1::UpdateRequest::kAdd:
-      if (bucket.policy == PolicyKind::kStrict)
-        return KeyWrite{.value = absl::StrCat(request.add()),
-                        .ttl_ms = *ttl_ms,
-                        .expires_ms = request.expires_ms(),
-                        .adds = true};
-      if (kind != PolicyKind::kCounter) return refused("a counter can be added to");
-      if (bucket.rejects_counters)
-        return absl::InvalidArgumentError(
-            absl::StrCat("bucket \"", bucket.name,
-                         "\" has a TTL, and a counter field would never expire. Use a bucket "
-                         "without a TTL, or one "
-                         "created with --lasting-counters. Numbers in a strict bucket or a Redis "
-                         "database can expire"));
-      return KeyWrite{.value = absl::StrCat(request.add())};
-    case v1::UpdateRequest::kPut: {
-      if (kind != PolicyKind::kRegister) return refused("a register in a map is put by an update");
-      const absl::Status value = check_value(request.put());
-      if (!value.ok()) return value;
-      return KeyWrite{
-          .value = request.put(), .ttl_ms = *ttl_ms, .expires_ms = request.expires_ms()};
-    }
-    case v1::UpdateRequest::kPresent:
-      if (!is_mark) return refused("an element of a set, or a flag in a map, is present or not");
-      if (!request.present()) return KeyWrite{};
-      return KeyWrite{.value = kind == PolicyKind::kFlag ? "true" : "",
-                      .ttl_ms = *ttl_ms,
-                      .expires_ms = request.expires_ms()};
-    case v1::UpdateRequest::kRemove:
-      if (!storage::is_collection(bucket.policy))
-        return refused("what sets and maps hold is removed by an update; delete the key");
-      return KeyWrite{};
-    default:
-      return absl::InvalidArgumentError("the update names no operation that is known here");
-  }
-}
-
-void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, LeavesDone done,
-                        const Bill& bill) const {
+template <typename Request, typename Response>
+void Operations::on_leaves(const Request& request, Instant deadline, const Bill& bill,
+                           std::function<void(Response, v1::Failure)> done) const {
   buckets_.find(
       request.bucket(), deadline,
       [=, this, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
@@ -243,56 +197,59 @@ void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, Leav
         auto range =
             checked_leaves(bucket, request.key(), {request.path().begin(), request.path().end()});
         if (!range.ok()) return done({}, not_applied(range.status()));
-        const Partition partition =
-            ring_.partition_of(storage::placement_of(range->from), bucket.n);
-        const std::string from = std::max(range->from, storage::next_key(request.after()));
-        const std::uint64_t limit = request.limit() == 0 ? kMaxScanPageItems : request.limit();
-        ClientScan scan{0,
-                        partition,
-                        std::min(from, range->end),
-                        range->end,
-                        static_cast<std::uint32_t>(std::min(limit, kMaxScanPageItems)),
-                        static_cast<std::uint32_t>(kMaxScanPageBytes),
-                        level_of(request.level(), bucket),
-                        deadline};
-        const auto sent =
-            checked_session(request.has_session(), request.session(), ring_.all_partitions());
-        if (!sent.ok()) return done({}, not_applied(sent.status()));
-        if (sent->has_value()) scan.session = needs_of(**sent, partition);
-        const auto answer = [done, bill, partition, session = *sent](const ClientReadReply& reply) {
-          if (bill != nullptr) bill->charge_page();
-          if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
-          v1::LeavesResponse response;
-          for (const ReadItem& item : reply.items) to_proto(item, response.add_entries());
-          if (reply.more) response.set_next(reply.last);
-          if (session.has_value()) {
-            auto bytes = session_after_read(*session, partition, reply);
-            if (!bytes.ok()) return done({}, not_applied(bytes.status()));
-            response.set_session(*std::move(bytes));
-          }
-          done(std::move(response), {});
-        };
-        read_chunk(shards_.of(partition), std::move(scan),
-                   request.visible_only() && bucket.policy == PolicyKind::kRedis, bill, answer);
+        auto session = session_from(request.has_session(), request.session());
+        if (!session.ok()) return done({}, not_applied(session.status()));
+        const Partition partition = partition_for(ring_, bucket, request.key(), range->from);
+        run_on_leaves(
+            {shards_, ring_, partition, *std::move(range), bucket.policy == PolicyKind::kRedis,
+             level_of(request.level(), bucket), deadline, *std::move(session), bill},
+            request)
+            .start([done](ValueOrFailure<Response> result) {
+              done(std::move(result.value), std::move(result.failure));
+            });
       });
+}
+
+void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, LeavesDone done,
+                        const Bill& bill) const {
+  on_leaves(request, deadline, bill, std::move(done));
+}
+
+void Operations::count_leaves(const v1::CountLeavesRequest& request, Instant deadline,
+                              CountLeavesDone done, const Bill& bill) const {
+  on_leaves(request, deadline, bill, std::move(done));
+}
+
+void Operations::delete_leaves(const v1::DeleteLeavesRequest& request, Instant deadline,
+                               DeleteLeavesDone done, const Bill& bill) const {
+  on_leaves(request, deadline, bill, writes_.track(deadline, std::move(done)));
 }
 
 template <typename Request>
 absl::StatusOr<KeyWrite> Operations::checked(const Request& request, const std::string& token,
                                              Condition condition, const storage::Bucket& bucket,
                                              const StoredFor& stored_for) const {
+  auto write = stored_for(bucket);
+  if constexpr (requires { request.has_touch(); })
+    if (!write.ok() && (request.has_touch() || request.has_delete_if_exists()))
+      return write.status();
   auto key = key_in(bucket, request);
   if (!key.ok()) return key.status();
   auto sent = checked_token(token, *key);
   if (!sent.ok()) return sent.status();
-  auto write = stored_for(bucket);
   if (!write.ok()) return write.status();
   write->key = *std::move(key);
   write->token = *std::move(sent);
   write->condition = condition;
   write->level = level_of(request.level(), bucket, condition);
   write->durability = to_durability(request.durability());
+  // A retry is the same request, even if the bucket's TTL has changed since its first attempt.
+  const std::int64_t ttl_ms = write->ttl_ms;
+  if constexpr (requires { request.ttl_ms(); })
+    if (bucket.created_ttl_ms.has_value() && takes_bucket_ttl(request, *write))
+      write->ttl_ms = *bucket.created_ttl_ms;
   auto id = checked_request_id(request.request_id(), *write);
+  write->ttl_ms = ttl_ms;
   if (!id.ok()) return id.status();
   write->request = *id;
   return write;
@@ -305,6 +262,7 @@ void Operations::change(const Request& request, const std::string& token, Condit
   if (condition == Condition::kCurrent && token.empty())
     return done({}, not_applied(absl::InvalidArgumentError(
                         "the condition that the key has not changed needs a token")));
+  if (!request.bucket().empty()) done = writes_.track(deadline, std::move(done));
   buckets_.find(
       request.bucket(), deadline,
       [=, this, &request, done = std::move(done), stored_for = std::move(stored_for)](
@@ -314,12 +272,11 @@ void Operations::change(const Request& request, const std::string& token, Condit
           return change_by_command(bucket, request, deadline, done);
         auto write = checked(request, token, condition, bucket, stored_for);
         if (!write.ok()) return done({}, not_applied(write.status()));
-        auto session =
-            checked_session(request.has_session(), request.session(), ring_.all_partitions());
+        auto session = session_from(request.has_session(), request.session());
         if (!session.ok()) return done({}, not_applied(session.status()));
         const absl::Status room = check_room_for_write(request.session());
         if (!room.ok()) return done({}, not_applied(room));
-        const Partition partition = ring_.partition_of(storage::placement_of(write->key), bucket.n);
+        const Partition partition = partition_for(ring_, bucket, request.key(), write->key);
         if (session->has_value()) {
           write->after = (*session)->hlc;
           write->session = needs_of(**session, partition);
@@ -336,13 +293,16 @@ void Operations::write(ClientWrite write, std::optional<Session> session, WriteD
     return write_strict(std::move(write), session, std::move(done));
   Shard& shard = shards_.of(write.partition);
   auto answer = [done, this, key = write.key, partition = write.partition, token = write.token,
-                 is_delete = !write.value.has_value(), session](const ClientWriteReply& reply) {
+                 is_delete = !write.value.has_value(), renews = write.renews,
+                 session](const ClientWriteReply& reply) {
     const std::string token_after =
-        reply.result.dot.counter > 0
+        reply.result.dot.counter > 0 && !renews
             ? token_after_write(token, reply.result.dot, reply.result.hlc, is_delete, key)
             : "";
     const std::string session_after =
         session.has_value() ? session_after_write(*session, partition, reply.result) : "";
+    if (reply.result.code == absl::StatusCode::kNotFound)
+      return done(absent_response(session_after), {});
     if (reply.result.outcome != Outcome::kApplied)
       return done({}, to_failure(reply.result, token_after, session_after));
     done(response_to(reply, ring_, token_after, session_after), {});
@@ -354,17 +314,19 @@ void Operations::write(ClientWrite write, std::optional<Session> session, WriteD
 void Operations::write_strict(ClientWrite write, const std::optional<Session>& session,
                               WriteDone done) const {
   Shard& shard = shards_.of(write.partition);
-  auto answer = [done, this, key = write.key, is_delete = !write.value.has_value(),
-                 same = session.has_value() ? encode_session(*session)
-                                            : ""](const ClientWriteReply& reply) {
-    const WriteResult& result = reply.result;
-    if (result.outcome != Outcome::kApplied) return done({}, to_failure(result, "", same));
-    v1::WriteResponse response =
-        response_to(reply, ring_, make_token({{}, is_delete ? Hlc{} : result.hlc}, key), same);
-    response.set_fence(result.hlc.bits);
-    if (result.sum.has_value()) response.set_sum(*result.sum);
-    done(std::move(response), {});
-  };
+  auto answer =
+      [done, this, key = write.key, is_delete = !write.value.has_value(), renews = write.renews,
+       same = session.has_value() ? encode_session(*session) : ""](const ClientWriteReply& reply) {
+        const WriteResult& result = reply.result;
+        if (result.code == absl::StatusCode::kNotFound) return done(absent_response(same), {});
+        if (result.outcome != Outcome::kApplied) return done({}, to_failure(result, "", same));
+        v1::WriteResponse response =
+            response_to(reply, ring_, make_token({{}, is_delete ? Hlc{} : result.hlc}, key), same);
+        if (renews) response.clear_token();
+        response.set_fence(result.hlc.bits);
+        if (result.sum.has_value()) response.set_sum(*result.sum);
+        done(std::move(response), {});
+      };
   if (!shard.submit(std::move(write), std::move(answer))) done({}, not_applied(queue_full()));
 }
 
@@ -398,10 +360,13 @@ void Operations::scan_range(const v1::ScanRequest& request, Instant deadline,
                   not_applied(absl::InvalidArgumentError(absl::StrCat(
                       name, " of ", key->size(), " bytes; the limit is ", kMaxKeyBytes))));
   buckets_.find(request.bucket(), deadline,
-                [=, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
+                [=, this, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
                   if (unknown.code() != 0) return done({}, {}, unknown);
+                  if (const absl::Status order = check_order(ring_, bucket, request); !order.ok())
+                    return done({}, {}, not_applied(order));
                   ScanRange range =
                       kv::scan_range(bucket, request.start(), request.end(), request.prefix());
+                  range.is_reverse = request.reverse();
                   if (request.has_after()) {
                     const auto leaf = to_leaf(request.after());
                     const auto after =
@@ -415,10 +380,11 @@ void Operations::scan_range(const v1::ScanRequest& request, Instant deadline,
 
 void Operations::scan_page(const storage::Bucket& bucket, const ScanRange& range, v1::Level level,
                            ScanPageLimits limits, Instant deadline, PageDone done,
-                           std::shared_ptr<const BucketSnapshot> snapshot, const Bill& bill) const {
+                           std::shared_ptr<const BucketSnapshot> snapshot, const Bill& bill,
+                           std::optional<Session> session) const {
   std::make_shared<PageCall>(shards_, ring_, bucket, range, level_of(level, bucket), limits,
-                             deadline, merged(bucket, std::move(done), bill), std::move(snapshot),
-                             bill)
+                             deadline, merged(bucket, range.is_reverse, std::move(done), bill),
+                             std::move(snapshot), bill, std::move(session))
       ->start();
 }
 

@@ -18,6 +18,7 @@
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shard.h"
 #include "node/service/admission/time_bill.h"
+#include "node/service/buckets/bucket_deleter.h"
 #include "node/service/buckets/buckets.h"
 #include "node/service/merge/merging.h"
 #include "node/service/operations/snapshot.h"
@@ -30,6 +31,8 @@ using WriteDone = std::function<void(v1::WriteResponse, v1::Failure)>;
 using BatchDone = std::function<void(v1::BatchResponse, v1::Failure)>;
 using RangeDone = std::function<void(const storage::Bucket&, const ScanRange&, const v1::Failure&)>;
 using LeavesDone = std::function<void(v1::LeavesResponse, v1::Failure)>;
+using CountLeavesDone = std::function<void(v1::CountLeavesResponse, v1::Failure)>;
+using DeleteLeavesDone = std::function<void(v1::DeleteLeavesResponse, v1::Failure)>;
 using PageDone = std::function<void(v1::ScanResponse, std::string next, v1::Failure)>;
 using SnapshotDone = std::function<void(v1::TakeSnapshotResponse, v1::Failure)>;
 using FloorDone = std::function<void(v1::RaiseFenceFloorResponse, v1::Failure)>;
@@ -58,6 +61,7 @@ class Operations {
         ring_(ring),
         node_(node),
         buckets_(shards, ring, merging_, std::move(older_node)),
+        deleter_(shards, ring, node.self, buckets_, writes_),
         merging_(memory) {}
 
   void get(const v1::GetRequest& request, Instant deadline, GetDone done,
@@ -69,17 +73,25 @@ class Operations {
   void update(const v1::UpdateRequest& request, Instant deadline, WriteDone done) const;
   void leaves(const v1::LeavesRequest& request, Instant deadline, LeavesDone done,
               const Bill& bill = nullptr) const;
+  void count_leaves(const v1::CountLeavesRequest& request, Instant deadline, CountLeavesDone done,
+                    const Bill& bill = nullptr) const;
+  void delete_leaves(const v1::DeleteLeavesRequest& request, Instant deadline,
+                     DeleteLeavesDone done, const Bill& bill = nullptr) const;
   void batch(v1::BatchRequest& request, Instant deadline, BatchDone done,
              Bill bill = nullptr) const;  // as put()
+
+  // Decodes a request's session, if it `is_given`.
+  absl::StatusOr<std::optional<Session>> session_from(bool is_given, std::string_view bytes) const;
 
   // The storage keys that a scan covers.
   void scan_range(const v1::ScanRequest& request, Instant deadline, RangeDone done) const;
 
-  // The first page of a range. `next`: where the page after it starts; empty at the end.
+  // The first page of a range. `next`: the cursor of the next page; empty at the end. A `session`
+  // needs a range within one key group.
   void scan_page(const storage::Bucket& bucket, const ScanRange& range, v1::Level level,
                  ScanPageLimits limits, Instant deadline, PageDone done,
                  std::shared_ptr<const BucketSnapshot> snapshot = nullptr,
-                 const Bill& bill = nullptr) const;
+                 const Bill& bill = nullptr, std::optional<Session> session = {}) const;
 
   // For backups (operations_backup.cc).
   void take_snapshot(const v1::TakeSnapshotRequest& request, Instant deadline,
@@ -97,6 +109,12 @@ class Operations {
   // Of this node; empty if the cluster has no regions.
   std::string region() const;
   const Buckets& buckets() const { return buckets_; }
+  BucketDeleter& deleter() const { return deleter_; }
+  // Acts on changes of this node's catalog. Call it after each commit: without one, it costs next to nothing.
+  void follow_catalog() const {
+    buckets_.follow_limits();
+    deleter_.follow_catalog();
+  }
   MergeCounters merge_counters() const { return merging_.counters(); }
   // Batches that have ended, the gets in them, and all other operations in them.
   std::array<std::uint64_t, 3> batched() const {
@@ -110,9 +128,6 @@ class Operations {
 
   // The value that a write stores in a bucket, and when it expires; or why it is refused there.
   using StoredFor = std::function<absl::StatusOr<KeyWrite>(const storage::Bucket&)>;
-  static absl::StatusOr<KeyWrite> stored_by(v1::PutRequest& request, const storage::Bucket& bucket);
-  static absl::StatusOr<KeyWrite> stored_by(const v1::UpdateRequest& request,
-                                            const storage::Bucket& bucket);
   // The whole write, but for what its session has seen. Every limit has been checked.
   template <typename Request>
   absl::StatusOr<KeyWrite> checked(const Request& request, const std::string& token,
@@ -122,6 +137,9 @@ class Operations {
   void change(const Request& request, const std::string& token, Condition condition,
               Instant deadline, WriteDone done, StoredFor stored_for,
               const Bill& bill = nullptr) const;
+  template <typename Request, typename Response>
+  void on_leaves(const Request& request, Instant deadline, const Bill& bill,
+                 std::function<void(Response, v1::Failure)> done) const;
   void read(ClientGet get, std::optional<Session> session, GetDone done) const;
 
   // In a database of Redis clients (operations_redis.cc).
@@ -149,7 +167,8 @@ class Operations {
   void release_parts(const BucketSnapshot& snapshot, Instant deadline) const;
 
   // In buckets of policy custom (operations_merged.cc); of all others the same callback.
-  PageDone merged(const storage::Bucket& bucket, PageDone done, const Bill& bill) const;
+  PageDone merged(const storage::Bucket& bucket, bool is_reverse, PageDone done,
+                  const Bill& bill) const;
   void put_merged(const storage::Bucket& bucket, ClientWrite write, std::optional<Session> session,
                   WriteDone done, const Bill& bill) const;
   void write_merged(const storage::Bucket& bucket, const std::optional<ReadItem>& present,
@@ -160,6 +179,8 @@ class Operations {
   const Ring& ring_;
   const AskedNode node_;
   const Buckets buckets_;
+  mutable WritesInFlight writes_;
+  mutable BucketDeleter deleter_;
   mutable std::atomic<std::uint64_t> batches_ = 0;
   mutable std::atomic<std::uint64_t> batched_gets_ = 0;
   mutable std::atomic<std::uint64_t> batched_writes_ = 0;

@@ -71,7 +71,8 @@ GetDone Operations::merged(const storage::Bucket& bucket, GetDone done, const Bi
   };
 }
 
-PageDone Operations::merged(const storage::Bucket& bucket, PageDone done, const Bill& bill) const {
+PageDone Operations::merged(const storage::Bucket& bucket, bool is_reverse, PageDone done,
+                            const Bill& bill) const {
   if (bucket.policy != PolicyKind::kCustom) return done;
   return [=, this, done = std::move(done)](v1::ScanResponse page, std::string next,
                                            v1::Failure failure) {
@@ -85,7 +86,7 @@ PageDone Operations::merged(const storage::Bucket& bucket, PageDone done, const 
       while (count < entries.size() && (count == 0 || thread_cpu_us() - began_us < kMostUsOfPage))
         merge(merging_, bucket, entries[count++]);
       if (count < entries.size()) {
-        next = storage::storage_key(bucket, entries[count].key());
+        next = storage::storage_key(bucket, entries[is_reverse ? count - 1 : count].key());
         entries.DeleteSubrange(count, entries.size() - count);
       }
       if (bill != nullptr) bill->add_to_page(thread_cpu_us() - began_us);

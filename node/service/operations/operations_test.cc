@@ -144,5 +144,68 @@ TEST(Operations, ABatchReadsAllOtherKeysAtOnceAfterManySmallAnswers) {
     for (const NodeIndex peer : {NodeIndex{1}, NodeIndex{2}}) shard->post(PeerDown{peer});
 }
 
+TEST(DeleteLeaves, SparesWhatIsAddedAfterItsFirstCall) {
+  ShardsInMemory node;
+  const Operations& operations = node.operations();
+  v1::Bucket bucket;
+  bucket.set_name("tags");
+  bucket.set_policy("set");
+  Answer<int> created;
+  operations.buckets().create(bucket, soon(), [created](const auto&, const v1::Failure& failure) {
+    created.promise->set_value(failure.code());
+  });
+  ASSERT_EQ(created.await(), 0);
+  const auto add = [&](int first, int end) {
+    v1::BatchRequest additions;
+    for (int i = first; i < end; ++i) {
+      v1::UpdateRequest& update = *additions.add_operations()->mutable_update();
+      update.set_bucket("tags");
+      update.set_key("k");
+      update.mutable_leaf()->set_element(std::to_string(i));
+      update.set_present(true);
+    }
+    batch(operations, additions);
+  };
+  v1::DeleteLeavesRequest request;
+  request.set_bucket("tags");
+  request.set_key("k");
+  const auto call = [&] {
+    Answer<v1::DeleteLeavesResponse> answer;
+    operations.delete_leaves(request, soon(), [answer](auto response, const v1::Failure& failure) {
+      EXPECT_EQ(failure.code(), 0) << failure.message();
+      answer.promise->set_value(std::move(response));
+    });
+    const v1::DeleteLeavesResponse response = answer.await();
+    request.set_cursor(response.cursor());
+    return response.count();
+  };
+  add(1000, 1900);
+  std::uint64_t removed = call();
+  ASSERT_FALSE(request.cursor().empty());
+  add(1890, 1920);  // Ten are added again, and twenty are new.
+  while (!request.cursor().empty()) removed += call();
+  EXPECT_EQ(removed, 890U);
+  EXPECT_EQ(call(), 30U);
+  EXPECT_EQ(call(), 0U);
+}
+
+TEST(WritesInFlight, AMarkWaitsForAllEarlierWritesAndTheDeadlinesOfUnknownOnes) {
+  WritesInFlight writes;
+  const Instant now = monotonic_now();
+  const WriteDone ignore = [](const auto&, const auto&) {};
+  WriteDone earlier = writes.track(after_ms(now, 100), ignore);
+  writes.mark();
+  WritesInFlight::Mark mark = writes.mark();
+  const WriteDone later = writes.track(kNever, ignore);
+  EXPECT_FALSE(writes.have_ended(mark, after_ms(now, 200)));
+  v1::Failure unknown;
+  unknown.set_outcome(v1::Failure::UNKNOWN);
+  earlier({}, unknown);
+  earlier = nullptr;
+  EXPECT_FALSE(writes.have_ended(mark, now));
+  later({}, unknown);
+  EXPECT_TRUE(writes.have_ended(mark, after_ms(now, 200)));
+}
+
 }  // namespace
 }  // namespace kv::operations_test

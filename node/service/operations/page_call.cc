@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/base/limits.h"
+#include "node/coordinator/session.h"
 #include "node/keyspace/scan_visible.h"
 #include "node/runtime/shard/clock.h"
 #include "node/service/convert.h"
@@ -12,6 +13,8 @@ namespace kv {
 namespace {
 
 constexpr std::size_t kMaxReadBytes = 16 * 1024 * 1024;  // at once, as far as can be foreseen
+
+constexpr std::uint32_t kShortScanItems = 100;  // So much of a key group has the priority of a get.
 
 std::size_t value_bytes(const ClientReadReply& chunk) {
   std::size_t bytes = 0;
@@ -65,10 +68,14 @@ void read_chunk(Shard& shard, ClientScan scan, bool visible_only, const Bill& bi
 
 PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket,
                    ScanRange range, Level level, ScanPageLimits limits, Instant deadline,
-                   PageDone done, std::shared_ptr<const BucketSnapshot> snapshot, Bill bill)
+                   PageDone done, std::shared_ptr<const BucketSnapshot> snapshot, Bill bill,
+                   std::optional<Session> session)
     : shards_(shards),
       ring_(ring),
+      bucket_(bucket),
       first_partition_(ring.first_partition(bucket.n).value),
+      skipped_(range.group.has_value() ? range.group->among(ring.partitions()) : 0),
+      partitions_(range.group.has_value() ? 1 : ring.partitions()),
       level_(level),
       max_items_(std::min(limits.items, kMaxScanPageItems)),
       looked_at_(static_cast<std::uint32_t>(std::min(limits.looked_at, kMaxScanPageItems))),
@@ -80,36 +87,50 @@ PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket
       done_(std::move(done)),
       snapshot_(std::move(snapshot)),
       bill_(std::move(bill)),
+      session_(std::move(session)),
       range_(std::move(range)) {}
 
 void PageCall::ask(std::size_t partitions) {
   const std::size_t begin = asked_;
-  const std::size_t end = std::min<std::size_t>(begin + partitions, ring_.partitions());
+  const std::size_t end = std::min<std::size_t>(begin + partitions, partitions_);
   asked_ = end;
   {
     const MutexLock lock(mutex_);
     waiting_ = end - begin;
   }
   const ScanRange range = range_;
-  const Shard::Bulk bulk;
-  for (std::size_t i = begin; i < end; ++i) {
+  std::optional<Shard::Bulk> bulk;
+  if (!range.group.has_value() || looked_at_ > kShortScanItems) bulk.emplace();
+  const std::uint32_t bytes =
+      std::min<std::uint32_t>(chunk_bytes(kMaxScanPageBytes, partitions_), kMaxScanPageBytes);
+  for (std::size_t i = skipped_ + begin, last = skipped_ + end; i < last; ++i) {
     const Partition partition{static_cast<std::uint16_t>(first_partition_ + i)};
-    ClientScan scan{0,         partition,  range.from,
-                    range.end, looked_at_, chunk_bytes(kMaxScanPageBytes, ring_.partitions()),
-                    level_,    deadline_};
+    ClientScan scan{0, partition, range.from, range.end, looked_at_, bytes, level_, deadline_};
+    scan.is_reverse = range.is_reverse;
+    if (session_.has_value()) scan.session = needs_of(*session_, partition);
     if (snapshot_ != nullptr) {
       scan.use = SnapshotUse::kRead;
       scan.holder = snapshot_->parts[i].holder;
       scan.snapshot = snapshot_->parts[i].number;
     }
-    const auto answer = [me = shared_from_this()](ClientReadReply chunk) {
-      me->handle_answer(std::move(chunk));
+    const auto answer = [me = shared_from_this(), partition](ClientReadReply chunk) {
+      me->handle_answer(partition, std::move(chunk));
     };
     read_chunk(shards_.of(partition), std::move(scan), visible_only_, bill_, answer);
   }
 }
 
-void PageCall::handle_answer(ClientReadReply chunk) {
+void PageCall::handle_answer(Partition partition, ClientReadReply chunk) {
+  // A dropped bucket of this name with another separator may have left keys that no get finds.
+  if (bucket_.policy != PolicyKind::kRedis && partitions_ > 1 &&
+      bucket_ != storage::default_bucket())
+    std::erase_if(chunk.items, [&](const ReadItem& item) {
+      const KeyPlacement placement =
+          bucket_.separator.empty()
+              ? storage::placement_of(item.key)
+              : storage::placement_of(bucket_, storage::client_key_of(item.key));
+      return first_partition_ + placement.among(partitions_) != partition.value;
+    });
   {
     const MutexLock lock(mutex_);
     if (chunk.code != absl::StatusCode::kOk) failure_ = to_failure(chunk);
@@ -127,14 +148,21 @@ void PageCall::resume() {
   if (failure.code() != 0) return done_({}, "", failure);
   std::size_t largest = 1;
   for (const ClientReadReply& chunk : chunks) largest = std::max(largest, value_bytes(chunk));
-  ScanPage page = merge_chunks(std::move(chunks), max_items_, kMaxScanPageBytes);
-  if (asked_ == ring_.partitions()) {
-    v1::ScanResponse response;
+  v1::ScanResponse response;
+  if (session_.has_value()) {
+    auto session = session_after_read(
+        *session_, ring_.partition_of(range_.group.value(), bucket_.n), chunks.front());
+    if (!session.ok()) return done_({}, "", not_applied(session.status()));
+    response.set_session(*std::move(session));
+  }
+  ScanPage page = merge_chunks(std::move(chunks), max_items_, kMaxScanPageBytes, range_.is_reverse);
+  if (asked_ == partitions_) {
+    response.set_reverse(range_.is_reverse);
     response.set_of_snapshot(snapshot_ != nullptr);
     for (const ReadItem& item : page.items) to_proto(item, response.add_entries());
-    return done_(std::move(response), page.more ? storage::next_key(page.last) : "", {});
+    return done_(std::move(response), page.more ? range_.cursor_after(page.last) : "", {});
   }
-  if (page.more) range_.end = storage::next_key(page.last);
+  if (page.more) range_.stop_at(range_.cursor_after(page.last));
   ClientReadReply so_far;
   so_far.items = std::move(page.items);
   so_far.more = page.more;

@@ -1,4 +1,5 @@
-// One page of a scan: keys in order, out of all partitions, each of which is asked for its share.
+// One page of a scan: keys in order, out of all partitions, each of which is asked for its share. A range within
+// one key group is read from that group's partition alone.
 //
 // A partition hands out one key at least, however large its value is, and a page of large values holds few of them: reading all
 // partitions at once would take many times the memory of the page. So some are asked first. What they hold says how many of the
@@ -27,7 +28,8 @@ class PageCall : public std::enable_shared_from_this<PageCall> {
   // `shards` and `ring` outlive it. `snapshot`: null for the present.
   PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket, ScanRange range,
            Level level, ScanPageLimits limits, Instant deadline, PageDone done,
-           std::shared_ptr<const BucketSnapshot> snapshot, Bill bill);
+           std::shared_ptr<const BucketSnapshot> snapshot, Bill bill,
+           std::optional<Session> session);
 
   void start() { ask(kFirst); }
 
@@ -35,12 +37,15 @@ class PageCall : public std::enable_shared_from_this<PageCall> {
   static constexpr std::size_t kFirst = 16;  // partitions that are asked before anything is known
 
   void ask(std::size_t partitions);
-  void handle_answer(ClientReadReply chunk);
+  void handle_answer(Partition partition, ClientReadReply chunk);
   void resume();  // once all that were asked have answered
 
   const Shards& shards_;
   const Ring& ring_;
-  const std::uint32_t first_partition_;
+  const storage::Bucket bucket_;
+  const std::uint32_t first_partition_;  // of the bucket
+  const std::uint32_t skipped_;          // partitions of the bucket before the first that is read
+  const std::uint32_t partitions_;       // that are read
   const Level level_;
   const std::size_t max_items_;
   const std::uint32_t looked_at_;
@@ -49,6 +54,7 @@ class PageCall : public std::enable_shared_from_this<PageCall> {
   const PageDone done_;
   const std::shared_ptr<const BucketSnapshot> snapshot_;
   const Bill bill_;
+  const std::optional<Session> session_;
   ScanRange range_;  // its end comes closer as the page fills
   std::size_t asked_ = 0;
 

@@ -20,7 +20,8 @@ ScanStream::ScanStream(const Admission& admission, const Operations& operations,
       admission_(admission, request_),
       metered_(admission.metered(rule_for(request_))),
       left_(request_.limit() == 0 ? UINT64_MAX : request_.limit()),
-      looked_at_(left_) {}
+      looked_at_(left_),
+      session_(request_.session()) {}
 
 void ScanStream::start(const ClientCall& call) {
   deadline_ = deadline_of(call);
@@ -64,18 +65,22 @@ void ScanStream::find_range() {
           return finish_page({}, not_applied(absl::InvalidArgumentError(
                                      "the cursor is not from this scan: keep bucket, prefix, start "
                                      "and end the same for all pages")));
-        range_.from = resumed_at;
+        range_.continue_at(resumed_at);
         read_page();
       });
 }
 
 void ScanStream::read_page() {
   metered_.began = monotonic_now();
+  auto session = operations_.session_from(
+      request_.has_session() && range_.group.has_value() && snapshot_ == nullptr, session_);
+  if (!session.ok()) return finish_page({}, not_applied(session.status()));
   operations_.scan_page(
       bucket_, range_, request_.level(), {left_, looked_at_, request_.visible_only()}, deadline_,
-      [this](v1::ScanResponse page, std::string from, const v1::Failure& failure) {
-        range_.from = std::move(from);
-        if (page.entries().empty()) page.set_cursor(range_.from);
+      [this](v1::ScanResponse page, std::string rest, const v1::Failure& failure) {
+        range_.continue_at(std::move(rest));
+        session_ = page.session();
+        if (page.entries().empty() || range_.is_reverse) page.set_cursor(cursor());
         left_ -= static_cast<std::uint64_t>(page.entries_size());
         looked_at_ = std::min(looked_at_, kMaxScanPageItems) * kLookFurther;
         if (bill_ != nullptr) {
@@ -85,7 +90,7 @@ void ScanStream::read_page() {
         }
         finish_page(std::move(page), failure);
       },
-      snapshot_, bill_);
+      snapshot_, bill_, *std::move(session));
 }
 
 // The transport may destroy the stream before `deliver` has returned.

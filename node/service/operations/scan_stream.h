@@ -25,10 +25,10 @@ class ScanStream {
              Deliver deliver);
 
   // Returns the ScanRequest.cursor with which another scan continues. Empty if the range has ended.
-  const std::string& cursor() const { return range_.from; }
+  const std::string& cursor() const { return range_.is_reverse ? range_.end : range_.from; }
 
   void start(const ClientCall& call);
-  bool has_next() const { return !range_.from.empty() && left_ > 0; }
+  bool has_next() const { return !cursor().empty() && left_ > 0; }
   // How long the transport waits before next(): a user with a rate limit pays for each page.
   std::int64_t pause_ms() const;
   void next();
@@ -50,6 +50,7 @@ class ScanStream {
   Instant paid_at_;  // the last page
   storage::Bucket bucket_;
   ScanRange range_;
+  std::string session_;  // as the last page has left it
   std::shared_ptr<const BucketSnapshot> snapshot_;
 };
 

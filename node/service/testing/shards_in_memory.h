@@ -40,6 +40,7 @@ class ShardsInMemory {
   }
   ~ShardsInMemory() { stop(); }
   void stop() {
+    operations_.deleter().stop();
     engine_.commits().open();
     engine_.syncs().open();
     for (const auto& shard : shards_.all()) shard->stop();

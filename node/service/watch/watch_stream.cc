@@ -78,15 +78,15 @@ void WatchStream::open() {
   };
   if (request_.cluster()) {
     std::vector<Partition> partitions = partitions_of_bucket();
-    if (bucket_.is_single_partition())
-      partitions = {partition_of(storage::keys_of(bucket_, "any"))};
-    if (is_of_key) partitions = {partition_of(*range)};
+    if (bucket_.is_single_partition()) partitions = {partition_of("any")};
+    if (is_of_key) partitions = {partition_of(request_.key())};
     auto watch = ClusterWatch::open(*range, partitions, request_.token());
     if (!watch.ok()) return begun(watch.status());
     return watching_.hub.open(id_, *std::move(watch), watching_, gone_, begun);
   }
   if (is_of_key)
-    if (absl::Status holds = check_holds(partition_of(*range)); !holds.ok()) return begun(holds);
+    if (absl::Status holds = check_holds(partition_of(request_.key())); !holds.ok())
+      return begun(holds);
   std::optional<std::string> token;
   if (!request_.token().empty()) token = request_.token();
   watching_.hub.open(id_, *range, std::move(token), gone_, begun);
@@ -99,8 +99,8 @@ std::vector<Partition> WatchStream::partitions_of_bucket() const {
   return all;
 }
 
-Partition WatchStream::partition_of(const storage::KeyRange& key) const {
-  return watching_.ring.partition_of(storage::placement_of(key.from), bucket_.n);
+Partition WatchStream::partition_of(std::string_view key) const {
+  return watching_.ring.partition_of(storage::placement_of(bucket_, key), bucket_.n);
 }
 
 absl::Status WatchStream::check_holds(Partition partition) const {

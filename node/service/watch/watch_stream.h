@@ -34,7 +34,7 @@ class WatchStream {
   void find_bucket();
   void open();
   std::vector<Partition> partitions_of_bucket() const;
-  Partition partition_of(const storage::KeyRange& key) const;
+  Partition partition_of(std::string_view key) const;
   absl::Status check_holds(Partition partition) const;
   void add_partitions(v1::WatchResponse& first) const;
   void check_bucket();

@@ -120,6 +120,10 @@ class WritingServerCall : public ServerCall {
 
   Request& request() { return request_; }
   void write(const Response& message) { writer_.Write(message, written_.tag(shared_from_this())); }
+  // Ends the call with OK, in the same packet. on_written() is not called.
+  void write_last(const Response& message) {
+    writer_.WriteAndFinish(message, {}, grpc::Status::OK, finish_tag());
+  }
   void finish(const grpc::Status& status) { writer_.Finish(status, finish_tag()); }
 
  private:

@@ -166,6 +166,7 @@ class ServiceInProcess {
   AdminService admin_service_{admission_,
                               [](const auto& done) { done({}); },
                               shards_.operations().buckets(),
+                              shards_.operations().deleter(),
                               inspection_,
                               layout_,
                               cluster_};

@@ -79,6 +79,10 @@ class GatedEngine final : public Engine {
                     const Visitor& visit) const override {
     return memory_.scan(family, from, to, visit);
   }
+  absl::Status scan_reverse(Family family, std::string_view from, std::string_view to,
+                            const Visitor& visit) const override {
+    return memory_.scan_reverse(family, from, to, visit);
+  }
   std::unique_ptr<const Readable> snapshot() const override { return memory_.snapshot(); }
   absl::Status commit(const WriteBatch& batch) override {
     commits_.pass();
