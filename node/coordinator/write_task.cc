@@ -40,12 +40,11 @@ void WriteReplies::reject_corrupt(Step& step, const WriteTask& write) const {
 
 void WriteReplies::reject_failed(Step& step, const WriteTask& write,
                                  const absl::Status& why) const {
-  if (is_refusal(why.code())) return reject(step, write, why.code(), std::string(why.message()));
+  if (is_refusal(why.code()) || (write.renews && absl::IsUnavailable(why)))
+    return reject(step, write, why.code(), std::string(why.message()));
   step.effects.warnings.push_back(absl::StrCat("write: ", why.ToString()));
   reject(step, write,
-         absl::IsDataLoss(why) || (write.renews && absl::IsUnavailable(why))
-             ? absl::StatusCode::kUnavailable
-             : absl::StatusCode::kInternal,
+         absl::IsDataLoss(why) ? absl::StatusCode::kUnavailable : absl::StatusCode::kInternal,
          absl::StrCat("the replica could not read the key or its request id: ", why.message()));
 }
 

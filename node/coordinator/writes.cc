@@ -15,6 +15,25 @@ namespace {
 // The time for an exchange with another replica: a round trip or two.
 constexpr std::int64_t kCatchUpUs = 5'000;
 
+// A touch is a small request that copies a whole value, so the shard cannot limit it by its size.
+// Instead, one commit takes touches, and sends the values that they lack, up to about this many bytes.
+constexpr std::size_t kMaxCopiedBytes = 8 << 20;
+
+bool has_room_for_touch(const storage::WriteBatch& batch) {
+  std::size_t bytes = 0;
+  for (const auto& [key, change] : batch.changes()) bytes += change.value.value_or("").size();
+  return bytes < kMaxCopiedBytes;
+}
+
+bool has_room_for_repair(const Effects& effects) {
+  std::size_t bytes = 0;
+  for (const Envelope& each : effects.messages)
+    if (const auto* repair = std::get_if<Repair>(&each.message.body);
+        repair != nullptr && repair->version.value.has_value())
+      bytes += repair->version.value->size();
+  return bytes < kMaxCopiedBytes;
+}
+
 // True if the write is decided by a value of which only this node's clock says that it has expired.
 bool turns_on_expiry(const Replica& replica, const Transaction& tx, const KeyWrite& write) {
   const Policy& policy = storage::policy_of(write.key);
@@ -215,7 +234,8 @@ void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
   // No answer after a read error: the coordinator must not take corruption for absence.
   if (!reply.ok())
     return step.effects.warnings.push_back(absl::StrCat("request: ", reply.status().ToString()));
-  if (auto repair = repair_for(here->second, step.tx.view, query, *reply); repair.has_value())
+  if (auto repair = repair_for(here->second, step.tx.view, query, *reply);
+      repair.has_value() && has_room_for_repair(step.effects))
     step.effects.send(from, partition, *std::move(repair));
   step.effects.send(from, partition, *std::move(reply));
 }
@@ -350,6 +370,10 @@ void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
         step, write, absl::StatusCode::kResourceExhausted,
         absl::StrCat("the key's partition remembers ", it->second.requests().size(),
                      " writes with a request id, the limit; try again later, or without"));
+  }
+  if (write.renews && !has_room_for_touch(step.tx.batch)) {
+    postpone(step, std::move(write), "too many large values are being written; try again");
+    return;
   }
   std::optional<ClientWrite> again;
   write.after = std::max(write.after, query.latest());

@@ -564,7 +564,7 @@ absl::StatusOr<Replica::Decision> Replica::decide(const Transaction& tx, KeyWrit
     renewed = seen_by_client.versions.front();
     // Other replicas describe their versions without the values.
     if (!dots_of(stored).contains(renewed->dot))
-      return absl::UnavailableError("its value is not here yet");
+      return absl::UnavailableError("the value has not reached this replica yet; try again");
     write.value = std::exchange(renewed->value, std::nullopt);
   }
 

@@ -14,8 +14,8 @@ namespace {
 constexpr std::int64_t kDeleterPauseMs = 10;
 constexpr std::int64_t kDeleterRetryMs = 1000;
 constexpr std::int64_t kDeleterRequestMs = 5000;
-// Clients stop waiting after this long without progress here. It is more than any write's deadline.
-constexpr std::int64_t kDeletionStalledMs = 90'000;
+// Clients stop waiting after this long without progress here. Another node may be sweeping.
+constexpr std::int64_t kDeletionStalledMs = 900'000;
 // A client may ask for the number of keys for this long after the end.
 constexpr std::int64_t kEndedDeletionKeptMs = 10'000;
 
@@ -103,7 +103,10 @@ Task<ValueOrFailure<std::uint64_t>> BucketDeleter::mark_deleted(std::string name
 void BucketDeleter::await(const std::string& name, std::uint64_t id, Instant deadline, Done done) {
   {
     const MutexLock lock(mutex_);
-    job_for(name, id).waiters.push_back({monotonic_now(), deadline, std::move(done)});
+    // The rest of the time is for the answer's way to a distant client.
+    const Instant now = monotonic_now();
+    job_for(name, id).waiters.push_back(
+        {now, after_us(now, elapsed_us(now, deadline) / 3 * 2), std::move(done)});
   }
   ticker_.poke();
   answer_waiters();  // The ticker may have stopped.

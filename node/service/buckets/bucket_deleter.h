@@ -7,7 +7,9 @@
 //   3. After all confirmations, the first member deletes what is left, until a scan at ALL is empty.
 //      It then removes the entry, which frees the name.
 //
-// So neither a late put nor a late delete can reach the next bucket of that name. Thread-safe.
+// So neither a late put nor a late delete can reach the next bucket of that name. Commands of
+// the Redis port are not awaited: they create their database, so they may belong to the next one.
+// Thread-safe.
 #pragma once
 
 #include <atomic>

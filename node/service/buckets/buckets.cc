@@ -475,7 +475,7 @@ Task<ValueOrFailure<v1::Bucket>> Buckets::set_ttl(v1::SetBucketTtlRequest reques
   storage::Bucket bucket = *entry.bucket();
   bucket.ttl_ms = static_cast<std::int64_t>(request.ttl_ms());
   bucket.rejects_counters &= bucket.ttl_ms > 0;  // Once a map may hold counters, it always may.
-  const std::string change = encode_ttl_change(bucket);
+  const std::string change = encode_ttl_change(entry.id(), bucket);
   Token replaced{entry.ttl_changes(), seen.items.at(0).token.hlc};
   const WriteResult written = co_await catalog_.write(name, change, replaced, deadline);
   if (!is_ok(written)) co_return {.failure = to_failure(written, "")};

@@ -45,18 +45,19 @@ std::optional<BucketDefinition> decode_definition(const v1::Bucket& bucket) {
 CatalogEntry::CatalogEntry(const ReadItem& item) {
   std::vector<Version> versions = item.versions;
   std::sort(versions.begin(), versions.end(), is_earlier);
+  std::vector<std::uint64_t> ids;
   for (const Version& version : versions) {
     v1::Bucket record;
     if (!version.value.has_value() || !record.ParseFromString(*version.value)) continue;
     has_drop_mark_ |= record.dropped();
     if (const auto definition = decode_definition(record); definition.has_value()) {
       definitions_.push_back(*definition);
-      if (definition->proposed || bucket_.has_value()) continue;
-      bucket_ = definition->bucket;
-      id_ = Clock{version.dot}.digest() | 1;
+      if (definition->proposed) continue;
+      ids.push_back(Clock{version.dot}.digest() | 1);
+      if (ids.size() == 1) bucket_ = definition->bucket;
     } else if (record.has_changed_ttl_ms()) {
       ttl_changes_.add(version.dot);
-      if (!bucket_.has_value()) continue;
+      if (std::ranges::count(ids, record.deletion()) == 0) continue;
       bucket_->created_ttl_ms = bucket_->created_ttl_ms.value_or(bucket_->ttl_ms);
       bucket_->ttl_ms = static_cast<std::int64_t>(record.changed_ttl_ms());
       bucket_->rejects_counters &= !record.lasting_counters();
@@ -67,6 +68,7 @@ CatalogEntry::CatalogEntry(const ReadItem& item) {
       deletions_[record.deletion()].confirmed.insert(record.node());
     }
   }
+  if (!ids.empty()) id_ = ids.front();
   std::erase_if(deletions_, [](const auto& each) { return each.second.asked.empty(); });
   if (!deletions_.empty()) bucket_.reset();
 }
@@ -92,8 +94,9 @@ std::string encode_definition(const storage::Bucket& bucket, bool proposed) {
   return out.SerializeAsString();
 }
 
-std::string encode_ttl_change(const storage::Bucket& changed) {
+std::string encode_ttl_change(std::uint64_t id, const storage::Bucket& changed) {
   v1::Bucket change;
+  change.set_deletion(id);
   change.set_changed_ttl_ms(static_cast<std::uint64_t>(changed.ttl_ms));
   change.set_lasting_counters(!changed.rejects_counters);
   return change.SerializeAsString();

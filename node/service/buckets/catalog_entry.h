@@ -2,9 +2,9 @@
 // v1::Bucket of one of these kinds:
 //
 //   a proposal or definition  has a policy
-//   a change of the TTL       has `changed_ttl_ms`; the latest one after the definition counts
+//   a change of the TTL       has `changed_ttl_ms`, and the bucket's id in `deletion`; the latest counts
 //   a drop mark               has `dropped`
-//   a deletion                is a drop mark with an id, the `deleted` bucket, and the `node` that was asked
+//   a deletion                is a drop mark with that id, the `deleted` bucket, and the `node` that was asked
 //   a confirmation            has that id, and the `node` that no longer writes to the bucket
 //
 // Pure; thread-safe.
@@ -60,7 +60,7 @@ class CatalogEntry {
 };
 
 std::string encode_definition(const storage::Bucket& bucket, bool proposed);
-std::string encode_ttl_change(const storage::Bucket& changed);
+std::string encode_ttl_change(std::uint64_t id, const storage::Bucket& changed);
 std::string encode_drop_mark(const std::string& name);
 std::string encode_deletion(std::uint64_t id, const storage::Bucket& bucket,
                             const std::string& node);

@@ -191,7 +191,8 @@ Task<ValueOrFailure<v1::DeleteLeavesResponse>> run_on_leaves(LeafCall call,
     }
     if (failure.code() != 0) co_return {.failure = after_a_part(failure, response.has_last())};
     cursor->after = page.more ? page.last : "";
-  } while (!cursor->after.empty() && !request.cursor().empty() && has_time_for_page(call, began));
+    if (request.cursor().empty()) break;  // The client gets the token soon, so that retries use it.
+  } while (!cursor->after.empty() && has_time_for_page(call, began));
   if (!cursor->after.empty()) response.set_cursor(encode_leaf_cursor(*cursor, call));
   co_return with_session(std::move(response), call);
 }

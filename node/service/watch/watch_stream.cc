@@ -140,7 +140,10 @@ void WatchStream::admit(absl::StatusOr<v1::WatchResponse> message) {
 void WatchStream::check_bucket() {
   const auto compare = [this](const storage::Bucket& bucket, const v1::Failure& failure) {
     if (failure.code() == static_cast<int>(absl::StatusCode::kNotFound)) return deliver(failure);
-    if (failure.code() != 0 || bucket == bucket_) return deliver({});
+    const auto identity = [](const storage::Bucket& each) {
+      return std::tie(each.policy, each.merge, each.n, each.layout, each.separator);
+    };
+    if (failure.code() != 0 || identity(bucket) == identity(bucket_)) return deliver({});
     deliver(not_applied(watch_too_old("its bucket was dropped and created again")));
   };
   watching_.operations.buckets().find(request_.bucket(),
