@@ -116,7 +116,7 @@ export interface Entry {
   leaf: Leaf | undefined;
 }
 
-export interface ScanOptions extends ReadOptions {
+export interface ScanOptions extends GetOptions {
   prefix?: Bytes;
   /** Inclusive. */
   start?: Bytes;
@@ -124,6 +124,8 @@ export interface ScanOptions extends ReadOptions {
   end?: Bytes;
   /** 0: no limit. */
   limit?: number;
+  /** Returns the same range in descending order. */
+  reverse?: boolean;
 }
 
 export interface WatchOptions {
@@ -206,8 +208,20 @@ export interface Bucket {
    * If a put fails, it throws NotApplied if nothing can have been stored, and otherwise PartlyApplied.
    */
   putMany(entries: Entries, options?: WriteOptions & Expiry): Promise<Written[]>;
-  /** Also deletes a whole set or map, leaf by leaf and without a token or condition. If that was empty, `acks` is 0. */
+  /** Also deletes a whole set or map, not atomically and without a token or condition. If that was empty, `acks` is 0. */
   delete(key: Bytes, options?: ConditionalOptions): Promise<Written>;
+  /**
+   * Deletes a key, a set or a map, and returns whether it had a value. That answer is exact only in strict buckets.
+   * Elsewhere, two calls can both return true while a node fails or the network is partitioned.
+   * For a set or map, concurrent calls can too, and a retry after a lost answer can return false.
+   */
+  deleteIfExists(key: Bytes, options?: WriteOptions): Promise<boolean>;
+  /**
+   * Gives the key's value a new TTL. Returns false, and changes nothing, if there is no value.
+   * It needs policy lww or strict. It never overwrites a concurrent put or undoes a delete.
+   * Earlier tokens stay valid under lww. In a strict bucket they do not, because the key gets a new fence.
+   */
+  touch(key: Bytes, options?: WriteOptions & Expiry): Promise<boolean>;
   /**
    * Read-merge-write: replaces the key's values by the result of `change`; null deletes the key.
    * Starts over if another write came in between, so `change` may run several times; never after an unknown outcome.
@@ -216,25 +230,32 @@ export interface Bucket {
    */
   modify(key: Bytes, change: Change, options?: Omit<WriteOptions, "requestId"> & Expiry): Promise<Written>;
 
-  /** To a counter, or to the number of a strict key. */
-  add(key: Bytes, amount: bigint | number, options?: WriteOptions): Promise<Written>;
+  /**
+   * To a counter, or to the number of a strict key. A counter takes `ttlMs` only if its bucket has a TTL.
+   * The key's first write begins its window, and later ones do not extend it.
+   */
+  add(key: Bytes, amount: bigint | number, options?: WriteOptions & Expiry): Promise<Written>;
   /** 0 if the key is absent. */
   counter(key: Bytes, options?: GetOptions): Promise<bigint>;
 
   setAdd(key: Bytes, element: Bytes, options?: WriteOptions & InMap & Expiry): Promise<Written>;
   setRemove(key: Bytes, element: Bytes, options?: WriteOptions & InMap): Promise<Written>;
+  /** Reads only that element, however large the set is. */
+  setHas(key: Bytes, element: Bytes, options?: GetOptions & InMap): Promise<boolean>;
+  /** The number of elements of a set, or of all leaves of a map at or below `path`. The node counts them in linear time. */
+  setSize(key: Bytes, options?: GetOptions & InMap): Promise<number>;
   setMembers(key: Bytes, options?: GetOptions & InMap): Promise<Buffer[]>;
 
   mapPut(key: Bytes, path: Path, value: Bytes, options?: WriteOptions & Expiry): Promise<Written>;
   mapAdd(key: Bytes, path: Path, amount: bigint | number, options?: WriteOptions): Promise<Written>;
   mapFlag(key: Bytes, path: Path, isOn: boolean, options?: WriteOptions & Expiry): Promise<Written>;
-  /** Removes everything at and below `path`, leaf by leaf. With `policy`, only the field of that type at `path`. */
+  /** Removes everything at and below `path`, not atomically. With `policy`, only the field of that type at `path`. */
   mapRemove(key: Bytes, path: Path, options?: WriteOptions & { policy?: Exclude<LeafPolicy, "set"> }): Promise<Written>;
   /** All that a set or map holds. A counter's value is its decimal number. */
   leaves(key: Bytes, options?: GetOptions & InMap): Promise<(Leaf & { value: Buffer })[]>;
 
   /** In byte order. If its node fails, it continues at another. The timeout is for each page. */
-  scan(options?: ScanOptions): AsyncGenerator<Entry & { token: Buffer }, void>;
+  scan(options?: ScanOptions): AsyncGenerator<Entry & { token: Buffer; expiresMs: number[] }, void>;
   /** Resolves when the watch has begun: it covers all later writes. */
   watch(options?: WatchOptions): Promise<Watch>;
 
@@ -246,7 +267,7 @@ export interface Bucket {
 }
 
 export interface BucketSettings {
-  /** 0: values do not expire. */
+  /** 0: values do not expire. Under the policies counter, max and min: a fixed window from a key's first write. */
   ttlMs: number;
   /** Of policy custom: Lua that defines merge(a, b). */
   merge: string;
@@ -266,11 +287,17 @@ export interface BucketOptions extends CallOptions, Partial<BucketSettings> {
   slots?: boolean;
   /** Of policy redis: divides the database among all partitions by whole keys. */
   sharded?: boolean;
+  /** Keys that are equal up to their first separator form a key group. It is in one partition, so scanning it is cheap. */
+  separator?: string;
 }
 
 export interface BucketInfo extends BucketSettings {
   name: string;
   policy: string;
+  /** Empty: the bucket has no key groups. */
+  separator: string;
+  slots: boolean;
+  sharded: boolean;
 }
 
 export interface ConnectOptions extends ClientOptions {
@@ -294,7 +321,15 @@ export class Client {
   /** Also succeeds if the same bucket exists. */
   createBucket(name: string, policy: string, options?: BucketOptions): Promise<Bucket>;
   buckets(options?: ReadOptions): Promise<BucketInfo[]>;
-  /** Removes only the definition: delete the keys first. */
+  /** Changes the default TTL of later writes. 0 removes it, which the policies counter, max and min do not allow. */
+  setBucketTtl(name: string, ttlMs: number, options?: CallOptions): Promise<void>;
+  /**
+   * Deletes a bucket with its keys, and returns true once its name is free. The timeout applies to each request, not to
+   * that wait. It returns false if the rest must wait for an absent node. The bucket is then gone for clients, and the
+   * nodes finish by themselves.
+   */
+  deleteBucket(name: string, options?: CallOptions): Promise<boolean>;
+  /** @deprecated Use deleteBucket(). This removes only the definition, so the keys return with the next bucket of that name. */
   dropBucket(name: string, options?: CallOptions): Promise<void>;
   /** The user's name; empty without a login. */
   whoAmI(options?: CallOptions): Promise<string>;
@@ -303,8 +338,8 @@ export class Client {
 }
 
 /**
- * get(), getMany(), counter(), leaves() and setMembers() see what the session has read or written before, at any node
- * and level. scan() takes no session. Concurrent calls of one session run one after another.
+ * Reads see what the session has read or written before, at any node and level. For scan(), that holds only if its
+ * range lies within one key group. Concurrent calls of one session run one after another.
  */
 export class Session {
   constructor(bytes?: Uint8Array);

@@ -1,4 +1,4 @@
-const { ConditionFailed, NotApplied, Siblings, isFailedCondition } = require("./errors");
+const { ConditionFailed, NotApplied, Siblings, isFailedCondition, tooOld } = require("./errors");
 const input = require("./input");
 const { jsonFields, withJson } = require("./json");
 const { LockKey } = require("./lock/key");
@@ -20,8 +20,7 @@ const { Admin, KeyValue } = require("./wire");
 
 /** @typedef {import("./wire").Method<PutRequest & UpdateRequest, WriteResponse__Output>} WriteMethod */
 
-const READ = [...input.CALL, "level"];
-const GET = [...READ, "session"];
+const GET = [...input.CALL, "level", "session"];
 const WRITE = [...GET, "durability", "requestId"];
 
 /** @implements {api.Read} */
@@ -119,15 +118,34 @@ class Bucket {
       try {
         return toWritten(await this.#send(KeyValue.Delete, request, turn));
       } catch (error) {
-        // The policy is looked up only after a rejection, so that other buckets need a single request.
-        const policy = isRejection(error, "INVALID_ARGUMENT") && (await this.#info(turn.plan))?.policy;
-        if (policy !== "set" && policy !== "map") throw error;
+        if (!(await this.#isAboutCollection(error, turn.plan))) throw error;
       }
       if (request.token.length > 0 || request.condition) {
         throw input.invalid("a set or map has no token and takes no condition; delete it without them");
       }
-      return this.#remove(request, await this.#list(request, [], turn), turn);
+      return toWritten((await this.#remove(request, [], turn)).last);
     });
+  }
+
+  /** @type {api.Bucket["deleteIfExists"]} */
+  async deleteIfExists(key, options = {}) {
+    input.options(options, ...WRITE);
+    const request = this.#writeRequest(key, {}, options);
+    return this.#inTurn(options, async (turn) => {
+      try {
+        return !(await this.#send(KeyValue.Update, { ...request, delete_if_exists: true }, turn)).absent;
+      } catch (error) {
+        if (!(await this.#isAboutCollection(error, turn.plan))) throw error;
+      }
+      return (await this.#remove(request, [], turn)).count > 0;
+    });
+  }
+
+  /** @type {api.Bucket["touch"]} */
+  async touch(key, options = {}) {
+    input.options(options, ...WRITE, "ttlMs");
+    const request = this.#writeRequest(key, { touch: true }, options);
+    return !(await this.#inTurn(options, (turn) => this.#send(KeyValue.Update, request, turn))).absent;
   }
 
   /** @type {api.Bucket["modify"]} */
@@ -156,7 +174,7 @@ class Bucket {
 
   /** @type {api.Bucket["add"]} */
   async add(key, amount, options = {}) {
-    input.options(options, ...WRITE);
+    input.options(options, ...WRITE, "ttlMs");
     return this.#write(KeyValue.Update, key, { add: input.amount(amount) }, options);
   }
 
@@ -177,6 +195,36 @@ class Bucket {
   async setRemove(key, element, options = {}) {
     input.options(options, ...WRITE, "path");
     return this.#write(KeyValue.Update, key, { leaf: setLeaf(element, options), present: false }, options);
+  }
+
+  /** @type {api.Bucket["setHas"]} */
+  async setHas(key, element, options = {}) {
+    input.options(options, ...GET, "path");
+    const request = { ...this.#about(key, options), leaf: setLeaf(element, options) };
+    try {
+      const { of_leaf, values } = await this.#inTurn(options, (turn) => this.#read(KeyValue.Get, request, turn));
+      if (of_leaf) return values.length > 0;
+    } catch (error) {
+      // An older node ignores the leaf, and rejects the get of a whole set with these words.
+      if (!isRejection(error, "INVALID_ARGUMENT") || !`${error}`.includes("piece by piece")) throw error;
+    }
+    throw new NotApplied("FAILED_PRECONDITION", tooOld("setHas()"));
+  }
+
+  /** @type {api.Bucket["setSize"]} */
+  async setSize(key, options = {}) {
+    input.options(options, ...GET, "path");
+    /** @type {import("../generated/kv/v1/CountLeavesRequest").CountLeavesRequest} */
+    const request = { ...this.#about(key, options), path: input.path(options.path ?? []) };
+    return this.#inTurn(options, async (turn) => {
+      let size = 0;
+      do {
+        const { count, cursor } = await this.#read(KeyValue.CountLeaves, request, turn);
+        size += Number(count);
+        request.cursor = cursor;
+      } while (request.cursor.length > 0);
+      return size;
+    });
   }
 
   /** @type {api.Bucket["setMembers"]} */
@@ -221,8 +269,8 @@ class Bucket {
     const request = this.#writeRequest(key, { leaf, remove: true }, options);
     const isWholeField = options.policy === undefined && leaf.path.length > 0;
     return this.#inTurn(options, async (turn) => {
-      const leaves = isWholeField ? await this.#list(request, leaf.path, turn) : [];
-      if (leaves.length > 0) return this.#remove(request, leaves, turn);
+      const last = isWholeField && (await this.#remove(request, leaf.path, turn)).last;
+      if (last) return toWritten(last);
       // Removing a missing field is a write like any other. The node rejects an empty path, which must not clear the map.
       return toWritten(await this.#send(KeyValue.Update, request, turn));
     });
@@ -238,7 +286,7 @@ class Bucket {
 
   /** @type {api.Bucket["scan"]} */
   scan(options = {}) {
-    input.options(options, ...READ, "prefix", "start", "end", "limit");
+    input.options(options, ...GET, "prefix", "start", "end", "limit", "reverse");
     const request = {
       bucket: this.name,
       level: input.level(options.level) ?? this.#level,
@@ -246,9 +294,10 @@ class Bucket {
       start: input.bytes("start", options.start ?? ""),
       end: input.bytes("end", options.end ?? ""),
       limit: input.integer("limit", options.limit),
+      reverse: input.flag("reverse", options.reverse ?? false),
       visible_only: true,
     };
-    return scan(this.#cluster, request, this.#cluster.plan(options));
+    return scan(this.#cluster, request, this.#cluster.plan(options), options.session ?? this.#session);
   }
 
   /** @type {api.Bucket["watch"]} */
@@ -348,18 +397,23 @@ class Bucket {
     return leaves;
   }
 
-  /** @param {UpdateRequest & {request_id: Buffer}} request @param {api.Leaf[]} leaves @param {Turn} turn */
-  async #remove(request, leaves, turn) {
-    const last = await removeLeaves(
-      { ...request, remove: true, request_id: request.request_id.length > 0 ? request.request_id : newRequestId() },
-      leaves,
+  /**
+   * The policy is looked up only after a rejection, so that a delete in other buckets needs a single request.
+   * @param {unknown} error @param {Plan} plan
+   */
+  async #isAboutCollection(error, plan) {
+    const policy = isRejection(error, "INVALID_ARGUMENT") && (await this.#info(plan))?.policy;
+    return policy === "set" || policy === "map";
+  }
+
+  /** @param {UpdateRequest & {request_id: Buffer}} request @param {Buffer[]} path @param {Turn} turn */
+  #remove(request, path, turn) {
+    return removeLeaves(
+      { ...request, path },
+      (part) => this.#send(KeyValue.DeleteLeaves, part, turn),
+      () => this.#list(request, path, turn),
       (update) => this.#send(KeyValue.Update, update, turn),
-      // In a session each write needs the session of the answer before, which rules out batches.
-      turn.session()
-        ? undefined
-        : (batch) => this.#cluster.call(KeyValue.Batch, batch, { ...turn.plan, write: "repeatable" }),
     );
-    return toWritten(last);
   }
 
   /**
@@ -383,7 +437,11 @@ class Bucket {
     });
   }
 
-  /** @param {WriteMethod} method @param {PutRequest & UpdateRequest} request @param {Turn} turn */
+  /**
+   * @template {{request_id?: api.Bytes, first_attempt?: boolean}} Request
+   * @template {{session: Buffer}} Response
+   * @param {import("./wire").Method<Request, Response>} method @param {NoInfer<Request>} request @param {Turn} turn
+   */
   async #send(method, request, { plan, session, note }) {
     try {
       const response = await this.#cluster.write(method, { session: session(), ...request }, plan, note);

@@ -2,13 +2,14 @@ const { Bucket } = require("./bucket");
 const { Cluster } = require("./cluster");
 const { Identity, mayContact } = require("./credentials");
 const { discover } = require("./discovery");
-const { NotApplied, OutcomeUnknown } = require("./errors");
+const { NotApplied, OutcomeUnknown, tooOld } = require("./errors");
 const input = require("./input");
 const { Admin } = require("./wire");
 /** @import * as api from "./api" */
 
 const CREDENTIALS = ["authorityFile", "certificateFile", "keyFile", "user", "password", "plainPassword"];
 const OPTIONS = ["timeoutMs", "level", "unaryOnly", ...CREDENTIALS];
+const BUCKET_OPTIONS = ["ttlMs", "merge", "samples", "n", "lastingCounters", "slots", "sharded", "separator"];
 
 /** @implements {api.Client} */
 class Client {
@@ -48,7 +49,7 @@ class Client {
 
   /** @type {api.Client["createBucket"]} */
   async createBucket(name, policy, options = {}) {
-    input.options(options, ...input.CALL, "ttlMs", "merge", "samples", "n", "lastingCounters", "slots", "sharded");
+    input.options(options, ...input.CALL, ...BUCKET_OPTIONS);
     const request = {
       name: input.text("a bucket's name", name),
       policy: input.text("policy", policy),
@@ -60,16 +61,25 @@ class Client {
       samples: input.list("samples", options.samples ?? []).map((sample) => input.bytes("a sample", sample)),
       slots: input.flag("slots", options.slots ?? false),
       spread: input.flag("sharded", options.sharded ?? false),
+      separator: input.text("separator", options.separator ?? ""),
     };
     const plan = this.#cluster.plan(options);
-    const tooOld = `the bucket "${name}" cannot have slots, because the node runs an older version: upgrade all nodes`;
-    // An older node would ignore `slots` and create another kind of database. A dry run reveals that first.
-    if (request.slots && !(await this.#cluster.call(Admin.CreateBucket, { ...request, dry_run: true }, plan)).slots) {
-      throw new NotApplied("FAILED_PRECONDITION", tooOld);
-    }
-    const created = await this.#cluster.call(Admin.CreateBucket, request, { ...plan, write: "repeatable" });
-    if (request.slots && !created.slots) {
-      throw new OutcomeUnknown("FAILED_PRECONDITION", `${tooOld}, and drop the bucket if it was created without slots`);
+    // An older node would ignore `slots` or `separator`, and create another kind of bucket. A dry run reveals that first.
+    for (const dry_run of request.slots || request.separator ? [true, false] : [false]) {
+      const write = dry_run ? undefined : "repeatable";
+      const { slots, separator } = await this.#cluster.call(
+        Admin.CreateBucket,
+        { ...request, dry_run },
+        { ...plan, write },
+      );
+      const ignored = (request.slots && !slots && "slots") || (request.separator && !separator && "a separator");
+      if (!ignored) continue;
+      const why = tooOld(`a bucket with ${ignored}`);
+      if (dry_run) throw new NotApplied("FAILED_PRECONDITION", why);
+      throw new OutcomeUnknown(
+        "FAILED_PRECONDITION",
+        `${why}, and delete the bucket "${name}" if it was created without ${ignored}`,
+      );
     }
     return this.bucket(name);
   }
@@ -79,7 +89,45 @@ class Client {
     input.options(options, ...input.CALL, "level");
     const request = { level: input.level(options.level) };
     const { buckets } = await this.#cluster.call(Admin.ListBuckets, request, this.#cluster.plan(options));
-    return buckets.map(({ name, policy, ttl_ms, merge, n }) => ({ name, policy, ttlMs: Number(ttl_ms), merge, n }));
+    return buckets.map(({ name, policy, ttl_ms, merge, n, separator, slots, spread }) => ({
+      name,
+      policy,
+      ttlMs: Number(ttl_ms),
+      merge,
+      n,
+      separator,
+      slots,
+      sharded: spread,
+    }));
+  }
+
+  /** @type {api.Client["setBucketTtl"]} */
+  async setBucketTtl(name, ttlMs, options = {}) {
+    input.options(options, ...input.CALL);
+    if (ttlMs === undefined) throw input.mustBe("ttlMs", "a number of milliseconds, or 0 for no TTL", ttlMs);
+    const request = { name: input.text("a bucket's name", name), ttl_ms: input.integer("ttlMs", ttlMs) };
+    await this.#cluster.call(Admin.SetBucketTtl, request, { ...this.#cluster.plan(options), write: "repeatable" });
+  }
+
+  /** @type {api.Client["deleteBucket"]} */
+  async deleteBucket(name, options = {}) {
+    input.options(options, ...input.CALL);
+    input.text("a bucket's name", name);
+    const plan = this.#cluster.plan(options);
+    // A second attempt could delete a new bucket of the same name.
+    let answer = await this.#cluster.call(Admin.DeleteBucket, { name }, { ...plan, write: "once" });
+    const { deletion } = answer;
+    try {
+      while (answer.in_progress) {
+        await plan.scope.sleep(50); // a node that is shutting down answers at once
+        answer = await this.#cluster.call(Admin.DeleteBucket, { name, deletion }, plan);
+      }
+    } catch (error) {
+      if (!(error instanceof NotApplied)) throw error;
+      const message = `the nodes are deleting the bucket "${name}", but waiting for the end failed: ${error.message}`;
+      throw new OutcomeUnknown(error.code, message, error.retryAfterMs);
+    }
+    return answer.name_is_free;
   }
 
   /** @type {api.Client["dropBucket"]} */

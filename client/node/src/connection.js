@@ -176,7 +176,7 @@ class Connection {
       /** @type {grpc.requestCallback<Response>} */
       const done = (error, response) => {
         forget();
-        if (error) reject(this.#failure(error, scope));
+        if (error) reject(this.#failure(error, scope, path));
         else resolve(/** @type {Response} */ (response));
       };
       const forget = scope.onEnd(() => call.cancel());
@@ -238,9 +238,9 @@ class Connection {
     return { first: await next(Math.max(deadline - performance.now(), 1)), next, close };
   }
 
-  /** @param {grpc.ServiceError} error @param {Scope} scope */
-  #failure(error, scope) {
-    const failure = Failure.from(error, this.address);
+  /** @param {grpc.ServiceError} error @param {Scope} scope @param {string} [path] of the method */
+  #failure(error, scope, path) {
+    const failure = Failure.from(error, this.address, path);
     if (!failure.isAnswer && !scope.isEnded) this.retire();
     return failure;
   }

@@ -30,8 +30,12 @@ class PartlyApplied extends OutcomeUnknown {
 /** @param {unknown} error @returns {error is NotApplied} */
 const isFailedCondition = (error) => error instanceof NotApplied && ["ALREADY_EXISTS", "ABORTED"].includes(error.code);
 
+/** The message for a request that the node does not know. @param {string} what */
+const tooOld = (what) => `the node runs an older version, which does not support ${what}: upgrade all nodes`;
+
 module.exports = {
   isFailedCondition,
+  tooOld,
   DunlinError,
   NotApplied,
   ConditionFailed,

@@ -1,38 +1,45 @@
-// Removes many leaves of one set or map, and reports them as one write.
+// Deletes a set, a map or a part of a map, and reports that as one write.
 const { DunlinError, OutcomeUnknown } = require("./errors");
-/** @import { BatchRequest } from "../generated/kv/v1/BatchRequest" */
-/** @import { BatchResponse__Output } from "../generated/kv/v1/BatchResponse" */
+const { newRequestId } = require("./request-id");
+/** @import { DeleteLeavesRequest } from "../generated/kv/v1/DeleteLeavesRequest" */
+/** @import { DeleteLeavesResponse__Output } from "../generated/kv/v1/DeleteLeavesResponse" */
 /** @import { Leaf } from "../generated/kv/v1/Leaf" */
 /** @import { UpdateRequest } from "../generated/kv/v1/UpdateRequest" */
 /** @import { WriteResponse__Output } from "../generated/kv/v1/WriteResponse" */
 
-// So many of the largest leaves, with the largest key, fit into one batch.
-const PER_BATCH = 250;
-
 /**
- * Returns the answer to the last removal, if there was one.
- * @param {UpdateRequest & {request_id: Buffer}} common a removal without a leaf
- * @param {Leaf[]} leaves
- * @param {(update: UpdateRequest) => Promise<WriteResponse__Output>} send
- * @param {(batch: BatchRequest) => Promise<BatchResponse__Output>} [sendBatch]
+ * Returns the total count and the last removal. `list` and `remove` are used only at a node that lacks DeleteLeaves.
+ * @param {DeleteLeavesRequest & {request_id: Buffer}} request
+ * @param {(part: DeleteLeavesRequest) => Promise<DeleteLeavesResponse__Output>} send
+ * @param {() => Promise<Leaf[]>} list
+ * @param {(update: UpdateRequest) => Promise<WriteResponse__Output>} remove
  */
-async function removeLeaves(common, leaves, send, sendBatch) {
-  let last;
-  let mayHaveRemoved = false;
+async function removeLeaves(request, send, list, remove) {
+  const hasNewId = request.request_id.length === 0;
+  const common = { ...request, request_id: hasNewId ? newRequestId() : request.request_id };
+  /** @type {{count: number, last?: WriteResponse__Output}} */
+  const total = { count: 0 };
+  let isUnknown = false;
   try {
-    for (let first = 0; first < leaves.length; first += PER_BATCH) {
-      const operations = leaves.slice(first, first + PER_BATCH).map((leaf) => ({ update: { ...common, leaf } }));
-      const results = sendBatch && operations.length > 1 ? (await sendBatch({ operations })).results : [];
-      mayHaveRemoved ||= results.some(({ failure }) => failure?.outcome !== "NOT_APPLIED");
-      for (const [place, { update }] of operations.entries()) {
-        // What has failed in the batch is sent alone, which gives it failover and retries.
-        last = results[place]?.write ?? (await send(update));
-        mayHaveRemoved = true;
-      }
+    try {
+      do {
+        const part = await send({ ...common, first_attempt: hasNewId && !common.cursor });
+        total.count += Number(part.count);
+        total.last = part.last ?? total.last;
+        common.cursor = part.cursor;
+      } while (common.cursor.length > 0);
+      return total;
+    } catch (error) {
+      if (!(error instanceof DunlinError) || error.code !== "UNIMPLEMENTED") throw error;
+      isUnknown = error instanceof OutcomeUnknown;
     }
-    return last;
+    for (const leaf of await list()) {
+      total.last = await remove({ ...common, leaf, remove: true });
+      total.count++;
+    }
+    return total;
   } catch (error) {
-    if (!(error instanceof DunlinError) || !(mayHaveRemoved || error instanceof OutcomeUnknown)) throw error;
+    if (!(error instanceof DunlinError) || !(isUnknown || total.last || error instanceof OutcomeUnknown)) throw error;
     const message = `a part may have been removed, so repeat the call: ${error.message}`;
     throw Object.assign(new OutcomeUnknown(error.code, message, error.retryAfterMs), { requestId: common.request_id });
   }

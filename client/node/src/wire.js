@@ -1,6 +1,7 @@
 // The gRPC methods and their messages.
 const { status } = require("@grpc/grpc-js");
 const loader = require("@grpc/proto-loader");
+const { tooOld } = require("./errors");
 const schema = require("./schema.json");
 /** @import { ServiceError } from "@grpc/grpc-js" */
 /** @import * as api from "./api" */
@@ -63,6 +64,11 @@ function detailsOf(error) {
 /** @param {number} code */
 const nameOf = (code) => /** @type {api.Code} */ (status[code] ?? "UNKNOWN");
 
+// Nodes before 0.5.0 lack these. That is a final answer, and no reason to leave the node.
+const NEWER_METHODS = [KeyValue.CountLeaves, KeyValue.DeleteLeaves, Admin.DeleteBucket, Admin.SetBucketTtl];
+// They reject a new kind of update, and a TTL of a counter, with these words.
+const OLD_REJECTIONS = /the update names no operation that is known here|where a write sums up others/;
+
 /** Why one attempt at one node failed. */
 class Failure extends Error {
   /** The node said so itself. */
@@ -86,12 +92,15 @@ class Failure extends Error {
 
   /**
    * Of a request that was sent.
-   * @param {ServiceError} error @param {string} address
+   * @param {ServiceError} error @param {string} address @param {string} path of its method
    */
-  static from(error, address) {
+  static from(error, address, path = "") {
     const code = nameOf(error.code);
     const details = detailsOf(error);
     if (details) return Failure.answered({ ...details, code: error.code });
+    if (code === "UNIMPLEMENTED" && NEWER_METHODS.some((method) => method.path === path)) {
+      return Object.assign(new Failure(code, tooOld(path.replace("/kv.v1.", ""))), { isAnswer: true });
+    }
     if (code === "UNIMPLEMENTED" && !error.details) {
       return new Failure(code, `${address} does not offer this call: it is no node's client port, or an older version`);
     }
@@ -101,7 +110,8 @@ class Failure extends Error {
 
   /** @param {import("../generated/kv/v1/Failure").Failure__Output} details what the node has answered */
   static answered({ code, message, outcome, left_out, retry_after_ms, session }) {
-    return Object.assign(new Failure(nameOf(code), message), {
+    const isOld = code === status.INVALID_ARGUMENT && OLD_REJECTIONS.test(message);
+    return Object.assign(new Failure(nameOf(code), isOld ? tooOld(`this request (${message})`) : message), {
       isAnswer: true,
       mayBeApplied: outcome !== "NOT_APPLIED",
       isLeftOut: left_out,

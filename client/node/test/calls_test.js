@@ -102,12 +102,17 @@ const setOfTwo = {
 };
 
 test("a failed delete of a set is unknown only if a part may be removed", async (t) => {
-  const rejected = { failure: { code: 14, outcome: "NOT_APPLIED" } };
-  const seconds = [rejected, { write: {} }];
-  const Batch = () => ({ results: [rejected, seconds.shift()] });
-  const { bucket } = await start(t, { ...setOfTwo, Batch, Update: () => failure("PERMISSION_DENIED") });
-  for (const name of ["NotApplied", "OutcomeUnknown"]) {
-    await assert.rejects(bucket.delete("k"), { name, code: "PERMISSION_DENIED" });
+  // The second is what a node without DeleteLeaves gets.
+  for (const method of ["DeleteLeaves", "Update"]) {
+    const answers = [
+      failure("PERMISSION_DENIED"),
+      { count: 1, cursor: Buffer.of(1), last: {} },
+      failure("PERMISSION_DENIED"),
+    ];
+    const { bucket } = await start(t, { ...setOfTwo, [method]: () => answers.shift() });
+    for (const name of ["NotApplied", "OutcomeUnknown"]) {
+      await assert.rejects(bucket.delete("k"), { name, code: "PERMISSION_DENIED" });
+    }
   }
 });
 

@@ -80,12 +80,15 @@ class FakeNode:
         self.before_check: Callable[[grpc.ServicerContext], None] = lambda context: None
         self.checks: list[str] = []  # the peer of each health check
         self.batch_result: Callable[[Any], dict[str, Any] | None] = lambda operation: None  # None: success
+        self.answers: list[dict[str, Any]] = []  # for CountLeaves, DeleteLeaves and DeleteBucket, in turn
         self.streams: list[FakeStream] = []
         self.calls: list[UnaryCall] = []
         handlers = {
             "Get": self._unary(_wire.GetRequest, lambda get: _wire.GetResponse(values=[get.key])),
             "Put": self._unary(_wire.PutRequest, lambda put: _wire.WriteResponse(coordinator="unary")),
             "Batch": self._unary(_wire.BatchRequest, self._batch),
+            "CountLeaves": self._unary(_wire.CountLeavesRequest, lambda _: _wire.CountLeavesResponse(**self.answers.pop(0))),
+            "DeleteLeaves": self._unary(_wire.DeleteLeavesRequest, lambda _: _wire.DeleteLeavesResponse(**self.answers.pop(0))),
             "Multiplex": grpc.stream_stream_rpc_method_handler(self._multiplex),
             "Scan": grpc.unary_stream_rpc_method_handler(self._scan),
             "Watch": grpc.unary_stream_rpc_method_handler(self._watch),
@@ -93,6 +96,7 @@ class FakeNode:
         admin = {
             "Layout": self._unary(_wire.LayoutRequest, lambda _: self.layout),
             "CreateBucket": self._unary(_wire.Bucket, lambda bucket: _wire.Bucket(name=bucket.name)),  # it knows no slots
+            "DeleteBucket": self._unary(_wire.DeleteBucketRequest, lambda _: _wire.DeleteBucketResponse(**self.answers.pop(0))),
         }
         health = {"Check": grpc.unary_unary_rpc_method_handler(self._check)}
         services = {"kv.v1.KeyValue": handlers, "kv.v1.Admin": admin, "grpc.health.v1.Health": health}

@@ -37,12 +37,17 @@ const operations = {
     client = spread ? await connect(endpoints, options) : new Client(endpoints, options);
   },
   concurrently: async (_, { requests }) => ({ answers: await Promise.all(requests.map(answer)) }),
-  create_bucket: (bucket, { policy, merge, slots, sharded }, options) =>
-    client.createBucket(bucket.name, policy, { ...options, merge, slots, sharded }).then(nothing),
+  create_bucket: (bucket, { policy, merge, slots, sharded, separator, lasting_counters: lastingCounters }, options) =>
+    client.createBucket(bucket.name, policy, { ...options, merge, slots, sharded, separator, lastingCounters }).then(nothing),
   async buckets(_, { level }, options) {
     return { buckets: (await client.buckets({ ...options, level })).map(({ name, policy }) => ({ name, policy })) };
   },
   drop_bucket: (bucket, _, options) => client.dropBucket(bucket.name, options),
+  delete_bucket: async (bucket, _, options) => ({ name_is_free: await client.deleteBucket(bucket.name, options) }),
+  set_bucket_ttl: (bucket, _, { ttlMs, ...options }) => client.setBucketTtl(bucket.name, ttlMs, options),
+  async bucket_separator(bucket, _, options) {
+    return { separator: (await client.buckets(options)).find(({ name }) => name === bucket.name).separator };
+  },
   async get(bucket, { key }, options) {
     const { values, token, expiresMs } = await bucket.get(key, options);
     return { values: values.map(String), token: encode(token), expires_ms: expiresMs };
@@ -55,6 +60,8 @@ const operations = {
   delete: deleteKey,
   set_delete: deleteKey,
   map_delete: deleteKey,
+  delete_if_exists: async (bucket, { key }, options) => ({ existed: await bucket.deleteIfExists(key, options) }),
+  touch: async (bucket, { key }, options) => ({ existed: await bucket.touch(key, options) }),
   async add(bucket, { key, amount }, options) {
     return { sum: (await bucket.add(key, BigInt(amount), options)).sum?.toString() };
   },
@@ -64,6 +71,10 @@ const operations = {
   set_add: (bucket, { key, element, path }, options) => bucket.setAdd(key, element, { ...options, path }).then(nothing),
   set_remove: (bucket, { key, element, path }, options) =>
     bucket.setRemove(key, element, { ...options, path }).then(nothing),
+  async set_has(bucket, { key, element, path }, options) {
+    return { has: await bucket.setHas(key, element, { ...options, path }) };
+  },
+  set_size: async (bucket, { key, path }, options) => ({ size: await bucket.setSize(key, { ...options, path }) }),
   set_members: async (bucket, { key }, options) => ({ members: (await bucket.setMembers(key, options)).map(String) }),
   map_put: (bucket, { key, path, value }, options) => bucket.mapPut(key, path, value, options).then(nothing),
   map_add: (bucket, { key, path, amount }, options) => bucket.mapAdd(key, path, BigInt(amount), options).then(nothing),
@@ -79,9 +90,9 @@ const operations = {
     });
     return { leaves: (await bucket.leaves(key, { ...options, path })).map(toText) };
   },
-  async scan(bucket, { prefix, start, end, limit }, options) {
+  async scan(bucket, { prefix, start, end, limit, reverse }, options) {
     const entries = [];
-    for await (const entry of bucket.scan({ ...options, prefix, start, end, limit })) {
+    for await (const entry of bucket.scan({ ...options, prefix, start, end, limit, reverse })) {
       const { path = [], policy = "", element = "" } = entry.leaf ?? {};
       entries.push({ ...toEntry(entry), path: path.map(String), policy, element: `${element}` });
     }

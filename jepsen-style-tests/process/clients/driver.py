@@ -39,13 +39,22 @@ class Driver:
         pass
 
     def create_bucket(self, b, r):
-        self.client.create_bucket(b.name, **pick(r, "policy", "merge", "ttl", "slots", "sharded"))
+        self.client.create_bucket(b.name, **pick(r, "policy", "merge", "ttl", "slots", "sharded", "separator", "lasting_counters"))
 
     def buckets(self, b, r):
         return {"buckets": [{"name": each.name, "policy": each.policy} for each in self.client.buckets()]}
 
     def drop_bucket(self, b, r):
         self.client.drop_bucket(b.name)
+
+    def delete_bucket(self, b, r):
+        return {"name_is_free": self.client.delete_bucket(b.name)}
+
+    def set_bucket_ttl(self, b, r):
+        self.client.set_bucket_ttl(b.name, r["ttl_ms"] / 1000 or None)
+
+    def bucket_separator(self, b, r):
+        return {"separator": next(each.separator for each in self.client.buckets() if each.name == b.name)}
 
     def get(self, b, r):
         read = b.get(r["key"])
@@ -69,8 +78,14 @@ class Driver:
 
     set_delete = map_delete = delete
 
+    def delete_if_exists(self, b, r):
+        return {"existed": b.delete_if_exists(**pick(r, "key", "request_id"))}
+
+    def touch(self, b, r):
+        return {"existed": b.touch(**pick(r, "key", "ttl", "request_id"))}
+
     def add(self, b, r):
-        written = b.add(r["key"], int(r["amount"]), **pick(r, "request_id"))
+        written = b.add(r["key"], int(r["amount"]), **pick(r, "ttl", "request_id"))
         return {} if written.sum is None else {"sum": str(written.sum)}
 
     def counter(self, b, r):
@@ -84,6 +99,12 @@ class Driver:
 
     def set_remove(self, b, r):
         b.set_remove(**pick(r, "key", "element", "path"))
+
+    def set_has(self, b, r):
+        return {"has": b.set_has(**pick(r, "key", "element", "path"))}
+
+    def set_size(self, b, r):
+        return {"size": b.set_size(**pick(r, "key", "path"))}
 
     def set_members(self, b, r):
         return {"members": sorted(b.set_members(r["key"]))}
@@ -104,7 +125,7 @@ class Driver:
         return {"leaves": [vars(leaf) for leaf in b.leaves(**pick(r, "key", "path"))]}
 
     def scan(self, b, r):
-        entries = b.scan(**pick(r, "prefix", "start", "end", "limit"))
+        entries = b.scan(**pick(r, "prefix", "start", "end", "limit", "reverse"))
         return {"entries": [{"key": each.key, "values": each.values} | leaf_fields(each.leaf) for each in entries]}
 
     def watch(self, b, r):

@@ -105,6 +105,14 @@ class Package(unittest.TestCase):
     def test_the_examples(self):
         self.run_examples(self.examples)
 
+    def test_the_examples_of_a_session_a_feed_and_a_rate_limiter(self) -> None:
+        outputs = {
+            "session.py": "logged in: Ada\nlogged out: True\nlogged in: None\n",
+            "feed.py": "delivered, shipped, paid\n",
+            "rate_limiter.py": "ada is allowed\n" * 3 + "ada must wait\nbo is allowed\n",
+        }
+        self.assertEqual({name: run(self.python, self.examples / name, self.address) for name in outputs}, outputs)
+
     def test_programs_for_the_copied_file(self):
         self.run_examples(self.old)
 
@@ -231,13 +239,14 @@ class Package(unittest.TestCase):
 
     def test_a_delete_that_fails_midway_is_unknown_and_can_be_repeated(self):
         relay = self.relay()
-        relay.lose_answer_to("second element")
+        relay.lose_answer_to("element")  # only a request with a cursor names one
         self.program("""
             direct = dunlin.Client(sys.argv[2]).create_bucket("sets", "set")
-            for element in ("first element", "second element", "third element"):
-                direct.set_add("s", element)
+            for number in range(300):
+                direct.set_add("s", f"element {number}")
             with raises(dunlin.OutcomeUnknown, "a part may have been removed") as caught:
                 dunlin.Client(sys.argv[1]).bucket("sets", session=dunlin.Session(), timeout=4).delete("s")
+            direct.set_add("s", "another")
             assert direct.delete("s", request_id=caught.exception.request_id).acks == 1
             assert not direct.set_members("s") and direct.delete("s").acks == 0
         """, relay.address, self.address)

@@ -63,6 +63,35 @@ class Releases(unittest.TestCase):
         client.lock(id="l", bucket="strict", key="lock", ttl_ms=600_000)
         client.unlock(id="l")
 
+    def use_what_the_release_lacks(self, client: Driver) -> None:
+        key = f"newer:{client.name}"
+        client.put(key=key, value="kept")
+        client.create_bucket(bucket="map", policy="map")
+        for element in "ab":
+            client.set_add(bucket="set", key=key, element=element)
+            client.map_put(bucket="map", key=key, path=[element, "inner"], value="v")
+        for code, op, fields in (
+            ("INVALID_ARGUMENT", "touch", {"ttl_ms": 1}),
+            ("INVALID_ARGUMENT", "delete_if_exists", {}),
+            ("INVALID_ARGUMENT", "add", {"bucket": "counter", "amount": "1", "ttl_ms": 1}),
+            ("INVALID_ARGUMENT", "create_bucket", {"bucket": "never", "policy": "counter", "ttl_ms": 1}),
+            ("FAILED_PRECONDITION", "create_bucket", {"bucket": "never", "policy": "lww", "separator": "/"}),
+            ("FAILED_PRECONDITION", "scan", {"reverse": True}),
+            ("FAILED_PRECONDITION", "set_has", {"bucket": "set", "element": "a"}),
+            ("FAILED_PRECONDITION", "set_has", {"element": "a"}),
+            ("UNIMPLEMENTED", "set_size", {"bucket": "set"}),
+            ("UNIMPLEMENTED", "set_bucket_ttl", {"bucket": "set", "ttl_ms": 1}),
+            ("UNIMPLEMENTED", "delete_bucket", {"bucket": "set"}),
+        ):
+            self.assertIn("upgrade all nodes", client.rejects(code, op, key=key, **fields)["message"])
+        self.assertEqual(client.get(key=key)["values"], ["kept"])
+        client.rejects("NOT_FOUND", "get", bucket="never", key=key)
+        # The packages remove the leaves themselves.
+        client.set_delete(bucket="set", key=key)
+        self.assertEqual(client.set_members(bucket="set", key=key)["members"], [])
+        client.map_remove(bucket="map", key=key, path=["a"])
+        self.assertEqual([leaf["path"] for leaf in client.leaves(bucket="map", key=key)["leaves"]], [["b", "inner"]])
+
     def test_released_packages_work_with_new_nodes(self) -> None:
         tree = self.folder / "release"
         paths = ("client/node", "client/python", "jepsen-style-tests/process/clients")
@@ -89,6 +118,7 @@ class Releases(unittest.TestCase):
 
             for client in clients:
                 self.use_each_kind_of_call(client)
+                self.use_what_the_release_lacks(client)
                 write_and_read(client, "old")
             nodes.stop("n1")
             nodes.start("n1")

@@ -13,6 +13,7 @@ from clients.network import Cluster, GrpcRelay, background, free_port, secure_cl
 from harness.nodes import eventually
 
 COMMANDS = {}
+HOUR = 3_600_000  # milliseconds
 CONCURRENT = 32  # calls of one client
 SHORT = {"timeout_ms": 2000}  # for calls that cannot succeed; the packages retry for that long
 # The blocking Python client sends a lone call as a unary one.
@@ -179,8 +180,7 @@ class Data(Scenario):
         self.assertEqual(client.set_members(**at)["members"], [])
 
     def test_modify_keeps_the_expiry_or_renews_the_default(self):
-        hour = 3_600_000
-        self.clients[0].create_bucket(bucket="daily", policy="lww", ttl_ms=24 * hour)
+        self.clients[0].create_bucket(bucket="daily", policy="lww", ttl_ms=24 * HOUR)
 
         @self.each
         def _(client):
@@ -193,13 +193,13 @@ class Data(Scenario):
                     return expiry
 
                 for hours in (1, 2):
-                    client.put(**at, value="{}", ttl_ms=hours * hour, level="all")
+                    client.put(**at, value="{}", ttl_ms=hours * HOUR, level="all")
                 before = max(client.get(**at)["expires_ms"])
                 if bucket == "daily":
-                    self.assertGreater(modified(), before + hour)
+                    self.assertGreater(modified(), before + HOUR)
                 else:
                     self.assertEqual(modified(), before, bucket)
-                self.assertGreater(modified(ttl_ms=48 * hour), before + 24 * hour)
+                self.assertGreater(modified(ttl_ms=48 * HOUR), before + 24 * HOUR)
 
     def test_concurrent_read_merge_write_loses_nothing(self):
         at = {"bucket": "strict", "key": "shared"}
@@ -227,6 +227,13 @@ class Data(Scenario):
             self.assertTrue(scanned(prefix="scan:", limit=2001) == keys[:2001])
             self.assertTrue(scanned("element", bucket="set", prefix="wide") == elements)
             self.assertTrue(sorted(client.set_members(bucket="set", key="wide")["members"]) == elements)
+            if client.name != "cpp":  # its driver has no reverse scans
+                self.connect(client, relay, "n2")
+                self.assertTrue(scanned(prefix="scan:", reverse=True) == keys[::-1])
+                self.assertEqual(scanned(start=keys[7], end=keys[10], reverse=True), keys[9:6:-1])
+                self.assertTrue(scanned(prefix="scan:", limit=2001, reverse=True) == keys[::-1][:2001])
+                self.assertTrue(scanned(prefix="scan:", end=keys[2000], reverse=True) == keys[1999::-1])
+                self.assertTrue(scanned("element", bucket="set", prefix="wide", reverse=True) == elements[::-1])
 
 
 class Packages(Scenario):
@@ -249,6 +256,97 @@ class Packages(Scenario):
                 self.cluster.kv("bucket", "create", name, "--policy", "redis", f"--{layout}")  # fails if the layout differs
             client.rejects("INVALID_ARGUMENT", "create_bucket", bucket="redis15", policy="redis", slots=True, sharded=True)
             client.rejects("INVALID_ARGUMENT", "create_bucket", bucket="plain", policy="lww", slots=True)
+
+    @in_each_language
+    def test_touch_and_delete_if_exists(self, client: Driver) -> None:
+        for bucket in ("default", "strict"):
+            at = {"bucket": bucket, "key": f"touched:{client.name}"}
+            client.put(**at, value="v", ttl_ms=HOUR)
+            [before] = client.get(**at)["expires_ms"]
+            client.rejects("INVALID_ARGUMENT", "touch", **at)  # the bucket has no TTL
+            self.assertTrue(client.touch(**at, ttl_ms=3 * HOUR, session="")["existed"])
+            read = client.get(**at)
+            self.assertEqual(read["values"], ["v"])
+            self.assertGreater(read["expires_ms"][0], before + HOUR)
+            self.assertEqual([client.delete_if_exists(**at, request_id=name)["existed"] for name in "aab"], [True, True, False])
+            self.assertFalse(client.touch(**at, ttl_ms=HOUR)["existed"])
+            self.assertEqual(client.get(**at)["values"], [])
+        self.assertNotIn("upgrade", client.rejects("INVALID_ARGUMENT", "touch", bucket="siblings", key="k", ttl_ms=HOUR)["message"])
+
+    @in_each_language
+    def test_membership_and_size_of_sets(self, client: Driver) -> None:
+        for bucket, path in (("set", []), ("map", ["roles"])):
+            at = {"bucket": bucket, "key": client.name, "path": path}
+            for element in "aba":
+                client.set_add(**at, element=element)
+            self.assertEqual([client.set_has(**at, element=element)["has"] for element in "abc"], [True, True, False])
+            self.assertEqual(client.set_size(**at)["size"], 2)
+            self.assertEqual([client.delete_if_exists(bucket=bucket, key=client.name)["existed"] for _ in range(2)], [True, False])
+            self.assertEqual(client.set_size(**at)["size"], 0)
+        self.assertNotIn("upgrade", client.rejects("INVALID_ARGUMENT", "set_has", key="k", element="a")["message"])
+
+    @in_each_language
+    def test_a_counter_expires_at_the_end_of_its_first_window(self, client: Driver) -> None:
+        at = {"bucket": f"hits-{client.name}", "key": "k"}
+        client.create_bucket(bucket=at["bucket"], policy="counter", ttl_ms=HOUR)
+        client.add(**at, amount="1")
+        window = client.get(**at)["expires_ms"]
+        self.assertNotEqual(window, [0])
+        client.add(**at, amount="1", ttl_ms=2 * HOUR)
+        self.assertEqual((client.counter(**at)["value"], client.get(**at)["expires_ms"]), ("2", window))
+        at["key"] = "brief"
+        client.add(**at, amount="1", ttl_ms=200)
+        eventually(lambda: client.counter(**at)["value"] == "0", "the end of the window")
+        client.rejects("INVALID_ARGUMENT", "add", bucket="counter", key="k", amount="1", ttl_ms=HOUR)
+        client.create_bucket(bucket=f"lasting-{client.name}", policy="map", ttl_ms=HOUR, lasting_counters=True)
+        client.map_add(bucket=f"lasting-{client.name}", key="k", path=["visits"], amount="1")
+
+    def test_a_session_covers_the_scan_of_a_key_group(self) -> None:
+        at = {"bucket": "groups", "level": "one"}
+        for client in self.clients:
+            client.create_bucket(bucket="groups", policy="lww", separator="/")
+            self.assertEqual(client.bucket_separator(bucket="groups")["separator"], "/")
+        self.cluster.settle()
+
+        def scan_on_both_sides(client: Driver) -> None:
+            group, written = f"{client.name}/", ""
+            for name in "123":
+                written = client.put(**at, key=group + name, value="v", session=written)["session"]
+            latest = client.scan(bucket="groups", prefix=group, reverse=True, limit=2, session="")
+            self.assertEqual([entry["key"] for entry in latest["entries"]], [group + "3", group + "2"])
+            self.connect(client, "n3")
+            self.assertEqual(client.scan(**at, session=written), {"entries": [], "session": written})  # not within one group
+            self.assertTrue(client.error_of("scan", **at, prefix=group, session=latest["session"], **SHORT))
+
+        with self.cluster.isolated("n3"):
+            self.each(scan_on_both_sides)
+
+    @in_each_language
+    def test_a_new_bucket_ttl_applies_to_later_writes(self, client: Driver) -> None:
+        bucket = f"changed-{client.name}"
+        client.create_bucket(bucket=bucket, policy="lww")
+        client.put(bucket=bucket, key="before", value="v")
+        for key, ttl_ms in (("during", HOUR), ("after", 0)):
+            client.set_bucket_ttl(bucket=bucket, ttl_ms=ttl_ms)
+            client.put(bucket=bucket, key=key, value="v")
+        self.assertEqual([key for key in ("before", "during", "after") if client.get(bucket=bucket, key=key)["expires_ms"] != [0]], ["during"])
+        client.rejects("NOT_FOUND", "set_bucket_ttl", bucket="missing", ttl_ms=HOUR)
+
+    def test_a_deleted_bucket_loses_its_keys(self) -> None:
+        def create_and_fill(client: Driver) -> None:
+            client.create_bucket(bucket=client.name, policy="lww")
+            self.assertEqual(client.scan(bucket=client.name, level="all")["entries"], [])
+            client.put_many(bucket=client.name, entries=[[str(number), "v"] for number in range(20)], level="all")
+
+        self.each(lambda client: client.rejects("NOT_FOUND", "delete_bucket", bucket=client.name))
+        self.each(create_and_fill)
+        self.each(lambda client: self.assertTrue(client.delete_bucket(bucket=client.name)["name_is_free"]))
+        self.each(create_and_fill)
+        with self.cluster.killed("n3"):
+            self.each(lambda client: self.assertFalse(client.delete_bucket(bucket=client.name)["name_is_free"]))
+            self.each(lambda client: client.rejects("NOT_FOUND", "get", bucket=client.name, key="1"))
+        self.each(lambda client: eventually(lambda: not client.error_of("create_bucket", bucket=client.name, policy="lww"), "a free name"))
+        self.each(create_and_fill)
 
 
 class SharedStream(Scenario):

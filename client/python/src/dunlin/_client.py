@@ -9,7 +9,8 @@ from . import _wire
 from ._bucket import AsyncBucket
 from ._credentials import File, TlsFiles, is_loopback, login
 from ._discovery import discover
-from ._errors import Code, NotApplied, OutcomeUnknown
+from ._errors import NotApplied, OutcomeUnknown
+from ._failure import too_old
 from ._keys import list_buckets
 from ._nodes import Nodes, is_endpoint
 from ._retry import call, checked_timeout
@@ -81,9 +82,12 @@ class AsyncClient:
         lasting_counters: bool = False,
         slots: bool = False,
         sharded: bool = False,
+        separator: str = "",
     ) -> AsyncBucket:
         """Also succeeds if the same bucket exists. `merge` is the Lua of policy "custom", and is tried on `samples`. `n`: replicas.
 
+        Keys that are equal up to their first `separator` form a key group. It is stored in one partition, so scanning it is cheap.
+        Under the policies "counter", "max" and "min", `ttl` is a fixed window that begins with a key's first write.
         A map bucket with a TTL takes counters, which never expire, only with `lasting_counters`.
         A bucket of policy "redis" is in one partition. `slots` divides it among all partitions by the hash slots of Redis Cluster, and
         `sharded` by whole keys. With neither, an existing database is accepted whatever its layout.
@@ -91,23 +95,49 @@ class AsyncClient:
         request = _wire.Bucket(name=name, policy=policy, ttl_ms=to_ttl_ms(ttl), merge=merge, samples=list(map(to_bytes, samples)), n=n)
         if lasting_counters:
             request.lasting_counters = True
-        request.slots, request.spread = slots, sharded
-        # An older node would ignore `slots` and create another kind of database. A dry run reveals that first.
-        for is_dry_run in (True, False) if slots else (False,):
+        request.slots, request.spread, request.separator = slots, sharded, separator
+        # An older node would ignore `slots` or `separator`, and create another kind of bucket. A dry run reveals that first.
+        for is_dry_run in (True, False) if slots or separator else (False,):
             request.dry_run = is_dry_run
             created = await call(self._nodes, "Admin/CreateBucket", request, _wire.Bucket, self._timeout, is_write=not is_dry_run)
-            if slots and not created.slots:
-                why = f'the bucket "{name}" cannot have slots, because the node runs an older version: upgrade all nodes'
+            if ignored := "slots" if slots and not created.slots else "a separator" if separator and not created.separator else "":
+                error = too_old(f"a bucket with {ignored}")
                 if is_dry_run:
-                    raise NotApplied(Code.FAILED_PRECONDITION, why)
-                raise OutcomeUnknown(Code.FAILED_PRECONDITION, f"{why}, and drop the bucket if it was created without slots")
+                    raise error
+                raise OutcomeUnknown(error.code, f'{error.message}, and delete the bucket "{name}" if it was created without {ignored}')
         return self.bucket(name)
 
     async def buckets(self) -> list[BucketInfo]:
         return await list_buckets(self._nodes, "quorum", self._timeout)
 
+    async def set_bucket_ttl(self, name: str, ttl: Duration | None) -> None:
+        """Changes the default TTL of later writes. None removes it, which the policies "counter", "max" and "min" do not allow."""
+        request = _wire.SetBucketTtlRequest(name=name, ttl_ms=to_ttl_ms(ttl))
+        await call(self._nodes, "Admin/SetBucketTtl", request, _wire.Bucket, self._timeout, is_write=True)
+
+    async def delete_bucket(self, name: str) -> bool:
+        """Deletes a bucket with its keys, and returns True once its name is free. The timeout applies to each request, not to that wait.
+
+        It returns False if the rest must wait for an absent node. The bucket is then gone for clients, and the nodes finish by themselves.
+        """
+        request = _wire.DeleteBucketRequest(name=name)
+        # A second attempt could delete a new bucket of the same name.
+        answer = await call(self._nodes, "Admin/DeleteBucket", request, _wire.DeleteBucketResponse, self._timeout, is_write=True, is_repeatable=False)
+        request.deletion = answer.deletion
+        try:
+            while answer.in_progress:
+                await self._runtime.sleep(0.05)  # a node that is shutting down answers at once
+                answer = await call(self._nodes, "Admin/DeleteBucket", request, _wire.DeleteBucketResponse, self._timeout)
+        except NotApplied as error:
+            message = f'the nodes are deleting the bucket "{name}", but waiting for the end failed: {error.message}'
+            raise OutcomeUnknown(error.code, message, error.retry_after) from None
+        return answer.name_is_free
+
     async def drop_bucket(self, name: str) -> bool:
-        """Removes only the definition: delete its keys first. Returns whether all nodes have confirmed, which frees the name."""
+        """Deprecated: use delete_bucket(). This removes only the definition, so the keys return with the next bucket of that name.
+
+        Returns whether all nodes have confirmed, which frees the name.
+        """
         request = _wire.DropBucketRequest(name=name)
         return (await call(self._nodes, "Admin/DropBucket", request, _wire.DropBucketResponse, self._timeout, is_write=True)).name_is_free
 

@@ -14,7 +14,7 @@ from google.protobuf.message import Message
 
 from ._credentials import Metadata
 from ._errors import Code, NotApplied
-from ._failure import Failure, failure_in, failure_of
+from ._failure import Failure, failure_in, failure_of, too_old
 from ._multiplexer import Multiplexer
 from ._runtime import Runtime
 from ._sync import Flag, Semaphore
@@ -28,6 +28,8 @@ _UNARY_CALLS = 128
 _STREAM_KINDS = {"KeyValue/Get": "get", "KeyValue/Put": "put", "KeyValue/Delete": "delete", "KeyValue/Update": "update"}
 _BULK_METHODS = ("KeyValue/Batch", "KeyValue/Leaves")
 VALUE_METHODS = ("KeyValue/Get", *_BULK_METHODS)  # their answers may be large
+# Nodes before 0.5.0 lack these. That is a final answer, and no reason to leave the node.
+_NEWER_METHODS = ("KeyValue/CountLeaves", "KeyValue/DeleteLeaves", "Admin/DeleteBucket", "Admin/SetBucketTtl")
 _HEALTH_CHECK = "/grpc.health.v1.Health/Check"
 _NO_ANSWER = (Code.UNAVAILABLE, Code.DEADLINE_EXCEEDED, Code.CANCELLED)
 _CHECKS_PER_ATTEMPT_TIME = 4
@@ -71,6 +73,8 @@ class Link:
     async def call(self, method: str, request: bytes, response: type[M], timeout: Timeout, transfer_bytes: float = 0) -> M | Failure:
         """Makes a unary call with a serialized request."""
         encoded = await self.send(self.rpc(method), request, timeout, transfer_bytes)
+        if isinstance(encoded, Failure) and encoded.error.code == Code.UNIMPLEMENTED and method in _NEWER_METHODS:
+            return Failure(too_old(method, Code.UNIMPLEMENTED), is_answer=True)
         answer: M | Failure = encoded if isinstance(encoded, Failure) else response.FromString(encoded)
         return answer
 

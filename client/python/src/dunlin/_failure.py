@@ -10,6 +10,8 @@ from ._errors import Code, NotApplied, is_transient
 # gRPC has no other way to say that a request never left. With another wording the outcome counts as unknown, which is safe.
 _NOT_SENT = "failed to connect to all addresses"
 _CODES = {code.value[0]: code for code in Code if code != Code.OK}
+# Nodes before 0.5.0 reject a new kind of update, and a TTL of a counter, with these words.
+_OLD_REJECTIONS = ("the update names no operation that is known here", "where a write sums up others")
 
 
 @dataclass(frozen=True)
@@ -30,9 +32,15 @@ class Failure:
         return self.is_transient or (is_write and self.may_be_applied and self.error.code != Code.FAILED_PRECONDITION)
 
 
+def too_old(what: str, code: Code = Code.FAILED_PRECONDITION) -> NotApplied:
+    return NotApplied(code, f"the node runs an older version, which does not support {what}: upgrade all nodes")
+
+
 def failure_in(said: _wire.Failure) -> Failure:
     """Converts the answer of a node."""
     rejection = NotApplied(_CODES.get(said.code, Code.UNKNOWN), said.message, said.retry_after_ms / 1000)
+    if rejection.code == Code.INVALID_ARGUMENT and any(words in said.message for words in _OLD_REJECTIONS):
+        rejection = too_old(f"this request ({said.message})", rejection.code)
     return Failure(rejection, True, said.outcome != _wire.Failure.NOT_APPLIED, said.session)
 
 

@@ -10,6 +10,7 @@ from typing import Self, TypeAlias, TypeVar
 
 from . import _wire
 from ._errors import Code, ConditionFailed, DunlinError, NotApplied, PartlyApplied
+from ._failure import too_old
 from ._many import send_many
 from ._nodes import Nodes
 from ._pages import Pages
@@ -21,13 +22,20 @@ from ._types import expiry_times, leaf_of, to_bytes, to_enum, to_path, to_second
 from ._watch import AsyncWatch
 
 _Key = TypeVar("_Key", bound=Data)
-_WriteRequest: TypeAlias = "_wire.PutRequest | _wire.DeleteRequest | _wire.UpdateRequest"
+_WriteRequest: TypeAlias = "_wire.PutRequest | _wire.DeleteRequest | _wire.UpdateRequest | _wire.DeleteLeavesRequest"
+_ReadRequest: TypeAlias = "_wire.GetRequest | _wire.LeavesRequest | _wire.CountLeavesRequest"
+_Response = TypeVar(
+    "_Response", _wire.GetResponse, _wire.LeavesResponse, _wire.CountLeavesResponse, _wire.WriteResponse, _wire.DeleteLeavesResponse
+)
 
 
 async def list_buckets(nodes: Nodes, level: Level, timeout: float) -> list[BucketInfo]:
     request = _wire.ListBucketsRequest(level=to_enum(level, Level, "LEVEL_"))
     listed = await call(nodes, "Admin/ListBuckets", request, _wire.ListBucketsResponse, timeout)
-    return [BucketInfo(each.name, each.policy, each.ttl_ms / 1000 or None, each.merge, each.n) for each in listed.buckets]
+    return [
+        BucketInfo(each.name, each.policy, each.ttl_ms / 1000 or None, each.merge, each.n, each.separator, each.slots, each.spread)
+        for each in listed.buckets
+    ]
 
 
 class Keys:
@@ -108,19 +116,39 @@ class Keys:
         return _all_written(list(requests), outcomes, common.request_id)
 
     async def delete(self, key: Data, *, token: bytes = b"", condition: Condition | None = None, request_id: Data = b"") -> Written:
-        """Also deletes a whole set or map, leaf by leaf and without a token or condition. If that was empty, `acks` is 0.
+        """Also deletes a whole set or map, not atomically and without a token or condition. If that was empty, `acks` is 0.
 
         Outside strict buckets, two writes can both meet their `condition` while a node fails or the network is partitioned.
         """
         try:
             return await self._write("Delete", _wire.DeleteRequest(token=token, condition=to_enum(condition, Condition)), key, request_id)
         except NotApplied as error:
-            # The policy is looked up only after a rejection, so that other buckets need a single request.
-            if error.code != Code.INVALID_ARGUMENT or not (info := await self._info()) or info.policy not in ("set", "map"):
+            if not await self._is_about_collection(error):
                 raise
         if token or condition:
             raise NotApplied(Code.INVALID_ARGUMENT, "a set or map has no token and takes no condition; delete it without them")
-        return await self._remove(key, await self._leaf_names(key, ()), request_id)
+        return _written((await self._remove(key, (), request_id)).last)
+
+    async def delete_if_exists(self, key: Data, *, request_id: Data = b"") -> bool:
+        """Deletes a key, a set or a map, and returns whether it had a value. That answer is exact only in strict buckets.
+
+        Elsewhere, two calls can both return True while a node fails or the network is partitioned.
+        For a set or map, concurrent calls can too, and a retry after a lost answer can return False.
+        """
+        try:
+            return await self._update_existing(_wire.UpdateRequest(delete_if_exists=True), key, request_id)
+        except NotApplied as error:
+            if not await self._is_about_collection(error):
+                raise
+        return (await self._remove(key, (), request_id)).count > 0
+
+    async def touch(self, key: Data, *, ttl: Duration | None = None, request_id: Data = b"") -> bool:
+        """Gives the key's value a new TTL, by default the bucket's. Returns False, and changes nothing, if there is no value.
+
+        It needs policy "lww" or "strict". It never overwrites a concurrent put or undoes a delete.
+        Earlier tokens stay valid under "lww". In a strict bucket they do not, because the key gets a new fence.
+        """
+        return await self._update_existing(_wire.UpdateRequest(touch=True, ttl_ms=to_ttl_ms(ttl)), key, request_id)
 
     async def modify(
         self, key: Data, change: Callable[[list[bytes]], Data | None | Awaitable[Data | None]], *, ttl: Duration | None = None
@@ -150,9 +178,12 @@ class Keys:
                     raise
             await self._nodes.runtime.sleep(next(pauses))
 
-    async def add(self, key: Data, amount: int = 1, *, request_id: Data = b"") -> Written:
-        """Adds to a counter, or to the number in a strict key."""
-        return await self._write("Update", _wire.UpdateRequest(add=amount), key, request_id)
+    async def add(self, key: Data, amount: int = 1, *, ttl: Duration | None = None, request_id: Data = b"") -> Written:
+        """Adds to a counter, or to the number in a strict key.
+
+        A counter takes `ttl` only if its bucket has a TTL. The key's first write begins its window, and later ones do not extend it.
+        """
+        return await self._write("Update", _wire.UpdateRequest(add=amount, ttl_ms=to_ttl_ms(ttl)), key, request_id)
 
     async def counter(self, key: Data) -> int:
         return int((await self.get(key)).value or 0)
@@ -163,6 +194,29 @@ class Keys:
 
     async def set_remove(self, key: Data, element: Data, *, path: Path = (), request_id: Data = b"") -> Written:
         return await self._write("Update", _wire.UpdateRequest(leaf=_element(path, element), present=False), key, request_id)
+
+    async def set_has(self, key: Data, element: Data, *, path: Path = ()) -> bool:
+        """Reads only that element, however large the set is."""
+        try:
+            got = await self._send_get(_wire.GetRequest(bucket=self.name, key=to_bytes(key), level=self._level, leaf=_element(path, element)))
+            if got.of_leaf:
+                return bool(got.values)
+        except NotApplied as error:
+            # An older node ignores the leaf, and rejects the get of a whole set with these words.
+            if error.code != Code.INVALID_ARGUMENT or "piece by piece" not in error.message:
+                raise
+        raise too_old("set_has()")
+
+    async def set_size(self, key: Data, *, path: Path = ()) -> int:
+        """The number of elements of a set, or of all leaves of a map at or below `path`. The node counts them in linear time."""
+        request = _wire.CountLeavesRequest(bucket=self.name, key=to_bytes(key), level=self._level, path=to_path(path))
+        size = 0
+        while True:
+            part = await self._call("CountLeaves", request, _wire.CountLeavesResponse)
+            size += part.count
+            if not part.cursor:
+                return size
+            request.cursor = part.cursor
 
     async def set_members(self, key: Data, *, path: Path = ()) -> set[bytes]:
         fields = tuple(to_path(path))
@@ -179,9 +233,9 @@ class Keys:
         return await self._write("Update", _wire.UpdateRequest(leaf=_field(path, "flag"), present=on, ttl_ms=to_ttl_ms(ttl)), key, request_id)
 
     async def map_remove(self, key: Data, path: Path, policy: LeafPolicy | None = None, *, request_id: Data = b"") -> Written:
-        """Removes everything at and below `path`, leaf by leaf. With `policy`, it removes only the field of that type at `path`."""
-        if policy is None and to_path(path) and (leaves := await self._leaf_names(key, path)):
-            return await self._remove(key, leaves, request_id)
+        """Removes everything at and below `path`, not atomically. With `policy`, it removes only the field of that type at `path`."""
+        if policy is None and to_path(path) and (removed := await self._remove(key, path, request_id)).HasField("last"):
+            return _written(removed.last)
         # Removing a missing field is a write like any other. The node rejects an empty path, which must not clear the map.
         return await self._write("Update", _wire.UpdateRequest(leaf=_field(path, policy or "register"), remove=True), key, request_id)
 
@@ -193,23 +247,24 @@ class Keys:
         request = _wire.LeavesRequest(bucket=self.name, key=to_bytes(key), level=self._level, path=to_path(path), visible_only=visible_only)
 
         async def next_page() -> tuple[list[Leaf], bool]:
-            if self._session:
-                request.session = self._session.to_bytes()
-            page = await call(self._nodes, "KeyValue/Leaves", request, _wire.LeavesResponse, self._timeout)
-            if self._session:
-                self._session._advance(page.session)
+            page = await self._call("Leaves", request, _wire.LeavesResponse)
             request.after = page.next
             return [leaf_of(entry.leaf, [entry.value]) for entry in page.entries], bool(page.next)
 
         return Pages(next_page)
 
-    def scan(self, *, prefix: Data = b"", start: Data = b"", end: Data = b"", limit: int | None = None) -> AsyncIterator[Entry]:
-        """Keys in byte order, from `start` and before `end`. The timeout applies to each page. A session does not cover it."""
+    def scan(
+        self, *, prefix: Data = b"", start: Data = b"", end: Data = b"", limit: int | None = None, reverse: bool = False
+    ) -> AsyncIterator[Entry]:
+        """Keys in byte order, from `start` and before `end`. `reverse` returns the same range in descending order.
+
+        The timeout applies to each page. A session covers the scan only if its range lies within one key group.
+        """
         if limit is not None and limit < 0:
             raise ValueError(f"limit must be None or at least 0, not {limit}")
         request = _wire.ScanRequest(bucket=self.name, level=self._level, prefix=to_bytes(prefix), start=to_bytes(start), end=to_bytes(end))
-        request.visible_only = True
-        return Pages(Scan(self._nodes, request, limit, self._timeout).next_page)
+        request.visible_only, request.reverse = True, reverse
+        return Pages(Scan(self._nodes, request, limit, self._timeout, self._session).next_page)
 
     def watch(self, key: Data | None = None, *, prefix: Data = b"", token: bytes = b"", cluster: bool = True, patience: Duration = 60) -> AsyncWatch:
         """Starts a watch, which fails if no node serves it for `patience` seconds.
@@ -246,18 +301,27 @@ class Keys:
             return 0
         return round(1000 * max(filter(None, read.expires_at)))
 
-    async def _leaf_names(self, key: Data, path: Path) -> list[_wire.Leaf]:
-        stored = self._leaves(key, path, visible_only=False)
-        return [_wire.Leaf(path=leaf.path, policy=leaf.policy, element=leaf.element) async for leaf in stored]
+    async def _is_about_collection(self, rejection: NotApplied) -> bool:
+        """The policy is looked up only after a rejection, so that a delete in other buckets needs a single request."""
+        return rejection.code == Code.INVALID_ARGUMENT and (info := await self._info()) is not None and info.policy in ("set", "map")
 
-    async def _remove(self, key: Data, leaves: list[_wire.Leaf], request_id: Data) -> Written:
-        async def send_batch(batch: _wire.BatchRequest) -> _wire.BatchResponse:
-            return await call(self._nodes, "KeyValue/Batch", batch, _wire.BatchResponse, self._timeout, is_write=True)
+    async def _remove(self, key: Data, path: Path, request_id: Data) -> _wire.DeleteLeavesResponse:
+        request = _wire.DeleteLeavesRequest(path=to_path(path))
+        self._fill_in(request, key, request_id)
 
-        common = _wire.UpdateRequest(remove=True)
-        self._fill_in(common, key, request_id or os.urandom(16))
-        # In a session each write needs the session of the answer before, which rules out batches.
-        return _written(await remove_leaves(common, leaves, lambda update: self._send("Update", update), None if self._session else send_batch))
+        async def send(part: _wire.DeleteLeavesRequest) -> _wire.DeleteLeavesResponse:
+            return await self._call("DeleteLeaves", part, _wire.DeleteLeavesResponse, is_write=True)
+
+        async def remove(leaf: Leaf) -> _wire.WriteResponse:
+            update = _wire.UpdateRequest(leaf=_wire.Leaf(path=leaf.path, policy=leaf.policy, element=leaf.element), remove=True)
+            self._fill_in(update, key, request.request_id)
+            return await self._send("Update", update)
+
+        return await remove_leaves(request, send, self._leaves(key, path, visible_only=False), remove)
+
+    async def _update_existing(self, request: _wire.UpdateRequest, key: Data, request_id: Data) -> bool:
+        self._fill_in(request, key, request_id)
+        return not (await self._send("Update", request)).absent
 
     async def _write(self, method: str, request: _WriteRequest, key: Data, request_id: Data) -> Written:
         self._fill_in(request, key, request_id)
@@ -267,27 +331,25 @@ class Keys:
         common = type(request)(bucket=self.name, key=to_bytes(key), level=self._level, durability=self._durability, request_id=to_bytes(request_id))
         request.MergeFromString(common.SerializeToString())
 
-    async def _send_get(self, request: _wire.GetRequest) -> _wire.GetResponse:
-        if self._session:
-            request.session = self._session.to_bytes()
-        got = await call(self._nodes, "KeyValue/Get", request, _wire.GetResponse, self._timeout, is_urgent=self._is_urgent)
-        if self._session:
-            self._session._advance(got.session)
-        return got
+    def _send_get(self, request: _wire.GetRequest) -> Awaitable[_wire.GetResponse]:
+        return self._call("Get", request, _wire.GetResponse)
 
     async def _send(self, method: str, request: _WriteRequest) -> _wire.WriteResponse:
-        if self._session:
-            request.session = self._session.to_bytes()
-        method = f"KeyValue/{method}"
         try:
-            done = await call(
-                self._nodes, method, request, _wire.WriteResponse, self._timeout, is_write=True, session=self._session, is_urgent=self._is_urgent
-            )
+            return await self._call(method, request, _wire.WriteResponse, is_write=True)
         except NotApplied as error:
             raise _write_error(error) from None
+
+    async def _call(self, method: str, request: _ReadRequest | _WriteRequest, response: type[_Response], *, is_write: bool = False) -> _Response:
+        """Sends a request in this handle's session."""
         if self._session:
-            self._session._advance(done.session)
-        return done
+            request.session = self._session.to_bytes()
+        answer = await call(
+            self._nodes, f"KeyValue/{method}", request, response, self._timeout, is_write=is_write, session=self._session, is_urgent=self._is_urgent
+        )
+        if self._session:
+            self._session._advance(answer.session)
+        return answer
 
 
 def _read(request: _wire.GetRequest, got: _wire.GetResponse) -> Read:

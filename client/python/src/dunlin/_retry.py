@@ -67,7 +67,9 @@ class Attempts(Generic[T]):
         session: Session | None = None,
         slots: Semaphore | None = None,
         outlives_client: bool = False,
+        is_repeatable: bool = True,
     ) -> None:
+        self._is_repeatable = is_repeatable
         self._slots = slots
         self._outlives_client = outlives_client
         self._endpoint = self._first = ""  # of the current attempt and of the first one
@@ -99,7 +101,7 @@ class Attempts(Generic[T]):
         while isinstance(result := await self._attempt(), Failure):
             if self._write is not None and result.may_be_applied:
                 self._note_unknown(result)
-            if not result.allows_retry(is_write=self._write is not None):
+            if not result.allows_retry(is_write=self._write is not None) or (self._may_be_applied and not self._is_repeatable):
                 raise result.error
             self._failures.pop(self._endpoint, None)
             self._failures[self._endpoint] = result
@@ -165,8 +167,12 @@ async def call(
     is_write: bool = False,
     session: Session | None = None,
     is_urgent: bool = False,
+    is_repeatable: bool = True,
 ) -> M:
-    """Sends a request that has one answer. An urgent one does not wait behind the client's other requests, and goes on if the client is closed."""
+    """Sends a request that has one answer. An urgent one does not wait behind the client's other requests, and goes on if the client is closed.
+
+    A write that is not repeatable ends with the first attempt that may have been stored.
+    """
     # gRPC itself would reject it at the node, which looks like a broken connection.
     if (size := request.ByteSize()) > _MAX_REQUEST_BYTES:
         raise NotApplied(Code.INVALID_ARGUMENT, f"the request has {size} bytes; the limit is 4 MiB for a value and 4 KiB for a key")
@@ -180,5 +186,7 @@ async def call(
         return result
 
     slots = None if is_urgent else nodes.large_slots if size > LARGE_BYTES else nodes.small_slots
-    attempts: Attempts[M] = Attempts(nodes, send, timeout, request if is_write else None, session, slots, outlives_client=is_urgent)
+    attempts: Attempts[M] = Attempts(
+        nodes, send, timeout, request if is_write else None, session, slots, outlives_client=is_urgent, is_repeatable=is_repeatable
+    )
     return await attempts.run()

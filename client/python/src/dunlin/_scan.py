@@ -10,12 +10,12 @@ import grpc
 
 from . import _wire
 from ._connection import Connection
-from ._failure import Failure, failure_of
+from ._failure import Failure, failure_of, too_old
 from ._nodes import Nodes
 from ._retry import Attempts
 from ._runtime import in_thread
 from ._timeout import Timeout
-from ._types import Entry, expiry_times, leaf_of
+from ._types import Entry, Session, expiry_times, leaf_of
 
 _BATCH_ENTRIES = 2000
 _BATCH_BYTES = 8 << 20
@@ -26,16 +26,18 @@ class _Batch:
     entries: list[_wire.ScanResponse.Entry]
     cursor: bytes
     has_more: bool = True
+    session: bytes = b""
 
 
 class Scan:
     """Its position changes only when next_page() returns, so a cancelled call skips no entry."""
 
-    def __init__(self, nodes: Nodes, request: _wire.ScanRequest, limit: int | None, timeout: float) -> None:
+    def __init__(self, nodes: Nodes, request: _wire.ScanRequest, limit: int | None, timeout: float, session: Session | None) -> None:
         self._nodes = nodes
         self._request = request
         self._limit = limit
         self._timeout = timeout
+        self._session = session
         # `start` is inclusive, and the successor of the longest key would be over the limit. So the last key comes again.
         self._last_key: bytes | None = None
 
@@ -44,9 +46,16 @@ class Scan:
         if self._limit == 0:
             return [], False
         self._request.limit = min(self._limit or _BATCH_ENTRIES, _BATCH_ENTRIES) + (self._last_key is not None)
+        if self._session:
+            self._request.session = self._session.to_bytes()
         batch = await Attempts[_Batch](self._nodes, self._fetch, self._timeout, slots=self._nodes.large_slots).run()
         self._request.cursor = batch.cursor
-        if entries := batch.entries[: self._limit]:
+        if self._session:
+            self._session._advance(batch.session)
+        entries = batch.entries[: self._limit]
+        if self._request.reverse:
+            batch.has_more &= bool(batch.cursor)
+        elif entries:
             self._continue_after(entries[-1])
         if self._limit is not None:
             self._limit -= len(entries)
@@ -81,7 +90,10 @@ class Scan:
         try:
             for page in pages:
                 response = _wire.ScanResponse.FromString(page)
+                if self._request.reverse and not response.reverse:
+                    return Failure(too_old("reverse scans"), is_answer=True)
                 batch.cursor = response.cursor
+                batch.session = response.session or batch.session
                 batch.entries += (entry for entry in response.entries if entry.key != self._last_key)
                 count += len(response.entries)
                 size += len(page)

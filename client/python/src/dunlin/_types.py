@@ -95,6 +95,9 @@ class BucketInfo:
     ttl: float | None
     merge: str
     n: int  # replicas; 0: as many as the cluster's
+    separator: str = ""  # of key groups
+    slots: bool = False
+    sharded: bool = False
 
 
 def to_bytes(data: Data) -> bytes:

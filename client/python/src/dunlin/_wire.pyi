@@ -56,7 +56,10 @@ class BatchResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[BatchResponse.Result, _Mapping]]] = ..., cluster_busy: bool = ...) -> None: ...
 
 class Bucket(_message.Message):
-    __slots__ = ["dropped", "dry_run", "eviction", "lasting_counters", "max_bytes", "merge", "n", "name", "pinned_to", "policy", "proposed", "samples", "slots", "spread", "ttl_ms", "whole"]
+    __slots__ = ["changed_ttl_ms", "deleted", "deletion", "dropped", "dry_run", "eviction", "lasting_counters", "max_bytes", "merge", "n", "name", "node", "pinned_to", "policy", "proposed", "samples", "separator", "slots", "spread", "ttl_ms", "whole"]
+    CHANGED_TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    DELETED_FIELD_NUMBER: _ClassVar[int]
+    DELETION_FIELD_NUMBER: _ClassVar[int]
     DROPPED_FIELD_NUMBER: _ClassVar[int]
     DRY_RUN_FIELD_NUMBER: _ClassVar[int]
     EVICTION_FIELD_NUMBER: _ClassVar[int]
@@ -64,15 +67,20 @@ class Bucket(_message.Message):
     MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
     MERGE_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
     N_FIELD_NUMBER: _ClassVar[int]
     PINNED_TO_FIELD_NUMBER: _ClassVar[int]
     POLICY_FIELD_NUMBER: _ClassVar[int]
     PROPOSED_FIELD_NUMBER: _ClassVar[int]
     SAMPLES_FIELD_NUMBER: _ClassVar[int]
+    SEPARATOR_FIELD_NUMBER: _ClassVar[int]
     SLOTS_FIELD_NUMBER: _ClassVar[int]
     SPREAD_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     WHOLE_FIELD_NUMBER: _ClassVar[int]
+    changed_ttl_ms: int
+    deleted: Bucket
+    deletion: int
     dropped: bool
     dry_run: bool
     eviction: str
@@ -81,21 +89,105 @@ class Bucket(_message.Message):
     merge: str
     n: int
     name: str
+    node: str
     pinned_to: str
     policy: str
     proposed: bool
     samples: _containers.RepeatedScalarFieldContainer[bytes]
+    separator: str
     slots: bool
     spread: bool
     ttl_ms: int
     whole: int
-    def __init__(self, name: _Optional[str] = ..., policy: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., merge: _Optional[str] = ..., samples: _Optional[_Iterable[bytes]] = ..., proposed: bool = ..., n: _Optional[int] = ..., dry_run: bool = ..., dropped: bool = ..., spread: bool = ..., whole: _Optional[int] = ..., max_bytes: _Optional[int] = ..., eviction: _Optional[str] = ..., pinned_to: _Optional[str] = ..., lasting_counters: bool = ..., slots: bool = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., policy: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., merge: _Optional[str] = ..., samples: _Optional[_Iterable[bytes]] = ..., proposed: bool = ..., n: _Optional[int] = ..., dry_run: bool = ..., dropped: bool = ..., spread: bool = ..., whole: _Optional[int] = ..., max_bytes: _Optional[int] = ..., eviction: _Optional[str] = ..., pinned_to: _Optional[str] = ..., lasting_counters: bool = ..., slots: bool = ..., separator: _Optional[str] = ..., changed_ttl_ms: _Optional[int] = ..., deletion: _Optional[int] = ..., deleted: _Optional[_Union[Bucket, _Mapping]] = ..., node: _Optional[str] = ...) -> None: ...
 
 class Channels(_message.Message):
     __slots__ = ["patterns"]
     PATTERNS_FIELD_NUMBER: _ClassVar[int]
     patterns: _containers.RepeatedScalarFieldContainer[bytes]
     def __init__(self, patterns: _Optional[_Iterable[bytes]] = ...) -> None: ...
+
+class CountLeavesRequest(_message.Message):
+    __slots__ = ["bucket", "cursor", "key", "level", "path", "session"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    LEVEL_FIELD_NUMBER: _ClassVar[int]
+    PATH_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    cursor: bytes
+    key: bytes
+    level: Level
+    path: _containers.RepeatedScalarFieldContainer[bytes]
+    session: bytes
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., path: _Optional[_Iterable[bytes]] = ..., cursor: _Optional[bytes] = ..., session: _Optional[bytes] = ...) -> None: ...
+
+class CountLeavesResponse(_message.Message):
+    __slots__ = ["count", "cursor", "session"]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    cursor: bytes
+    session: bytes
+    def __init__(self, count: _Optional[int] = ..., cursor: _Optional[bytes] = ..., session: _Optional[bytes] = ...) -> None: ...
+
+class DeleteBucketRequest(_message.Message):
+    __slots__ = ["deletion", "name"]
+    DELETION_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    deletion: int
+    name: str
+    def __init__(self, name: _Optional[str] = ..., deletion: _Optional[int] = ...) -> None: ...
+
+class DeleteBucketResponse(_message.Message):
+    __slots__ = ["deletion", "in_progress", "keys_deleted", "name_is_free", "waiting"]
+    DELETION_FIELD_NUMBER: _ClassVar[int]
+    IN_PROGRESS_FIELD_NUMBER: _ClassVar[int]
+    KEYS_DELETED_FIELD_NUMBER: _ClassVar[int]
+    NAME_IS_FREE_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FIELD_NUMBER: _ClassVar[int]
+    deletion: int
+    in_progress: bool
+    keys_deleted: int
+    name_is_free: bool
+    waiting: str
+    def __init__(self, name_is_free: bool = ..., waiting: _Optional[str] = ..., in_progress: bool = ..., deletion: _Optional[int] = ..., keys_deleted: _Optional[int] = ...) -> None: ...
+
+class DeleteLeavesRequest(_message.Message):
+    __slots__ = ["bucket", "cursor", "durability", "first_attempt", "key", "level", "path", "request_id", "session"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
+    DURABILITY_FIELD_NUMBER: _ClassVar[int]
+    FIRST_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    LEVEL_FIELD_NUMBER: _ClassVar[int]
+    PATH_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    cursor: bytes
+    durability: Durability
+    first_attempt: bool
+    key: bytes
+    level: Level
+    path: _containers.RepeatedScalarFieldContainer[bytes]
+    request_id: bytes
+    session: bytes
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., path: _Optional[_Iterable[bytes]] = ..., cursor: _Optional[bytes] = ..., durability: _Optional[_Union[Durability, str]] = ..., session: _Optional[bytes] = ..., request_id: _Optional[bytes] = ..., first_attempt: bool = ...) -> None: ...
+
+class DeleteLeavesResponse(_message.Message):
+    __slots__ = ["count", "cursor", "last", "session"]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
+    LAST_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    cursor: bytes
+    last: WriteResponse
+    session: bytes
+    def __init__(self, count: _Optional[int] = ..., cursor: _Optional[bytes] = ..., last: _Optional[_Union[WriteResponse, _Mapping]] = ..., session: _Optional[bytes] = ...) -> None: ...
 
 class DeleteRequest(_message.Message):
     __slots__ = ["bucket", "condition", "durability", "first_attempt", "key", "level", "request_id", "session", "token"]
@@ -167,23 +259,26 @@ class Failure(_message.Message):
     def __init__(self, code: _Optional[int] = ..., message: _Optional[str] = ..., outcome: _Optional[_Union[Failure.Outcome, str]] = ..., dot: _Optional[_Union[Dot, _Mapping]] = ..., token: _Optional[bytes] = ..., left_out: bool = ..., retry_after_ms: _Optional[int] = ..., session: _Optional[bytes] = ...) -> None: ...
 
 class GetRequest(_message.Message):
-    __slots__ = ["bucket", "key", "level", "session"]
+    __slots__ = ["bucket", "key", "leaf", "level", "session"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
+    LEAF_FIELD_NUMBER: _ClassVar[int]
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     key: bytes
+    leaf: Leaf
     level: Level
     session: bytes
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., session: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., leaf: _Optional[_Union[Leaf, _Mapping]] = ..., session: _Optional[bytes] = ...) -> None: ...
 
 class GetResponse(_message.Message):
-    __slots__ = ["agreed", "dots", "expires_ms", "fence", "replicas", "session", "token", "values"]
+    __slots__ = ["agreed", "dots", "expires_ms", "fence", "of_leaf", "replicas", "session", "token", "values"]
     AGREED_FIELD_NUMBER: _ClassVar[int]
     DOTS_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_MS_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
+    OF_LEAF_FIELD_NUMBER: _ClassVar[int]
     REPLICAS_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
@@ -192,11 +287,12 @@ class GetResponse(_message.Message):
     dots: _containers.RepeatedCompositeFieldContainer[Dot]
     expires_ms: _containers.RepeatedScalarFieldContainer[int]
     fence: int
+    of_leaf: bool
     replicas: _containers.RepeatedScalarFieldContainer[str]
     session: bytes
     token: bytes
     values: _containers.RepeatedScalarFieldContainer[bytes]
-    def __init__(self, values: _Optional[_Iterable[bytes]] = ..., token: _Optional[bytes] = ..., replicas: _Optional[_Iterable[str]] = ..., agreed: bool = ..., dots: _Optional[_Iterable[_Union[Dot, _Mapping]]] = ..., expires_ms: _Optional[_Iterable[int]] = ..., fence: _Optional[int] = ..., session: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, values: _Optional[_Iterable[bytes]] = ..., token: _Optional[bytes] = ..., replicas: _Optional[_Iterable[str]] = ..., agreed: bool = ..., dots: _Optional[_Iterable[_Union[Dot, _Mapping]]] = ..., expires_ms: _Optional[_Iterable[int]] = ..., fence: _Optional[int] = ..., of_leaf: bool = ..., session: _Optional[bytes] = ...) -> None: ...
 
 class LayoutRequest(_message.Message):
     __slots__ = ["known"]
@@ -205,18 +301,20 @@ class LayoutRequest(_message.Message):
     def __init__(self, known: _Optional[int] = ...) -> None: ...
 
 class LayoutResponse(_message.Message):
-    __slots__ = ["buckets", "cluster", "id", "members", "partitions", "spaces", "version"]
+    __slots__ = ["buckets", "cluster", "grouped_buckets", "id", "members", "partitions", "spaces", "version"]
     class Bucket(_message.Message):
-        __slots__ = ["n", "name", "prefix", "suffix"]
+        __slots__ = ["n", "name", "prefix", "separator", "suffix"]
         NAME_FIELD_NUMBER: _ClassVar[int]
         N_FIELD_NUMBER: _ClassVar[int]
         PREFIX_FIELD_NUMBER: _ClassVar[int]
+        SEPARATOR_FIELD_NUMBER: _ClassVar[int]
         SUFFIX_FIELD_NUMBER: _ClassVar[int]
         n: int
         name: str
         prefix: bytes
+        separator: str
         suffix: bytes
-        def __init__(self, name: _Optional[str] = ..., prefix: _Optional[bytes] = ..., suffix: _Optional[bytes] = ..., n: _Optional[int] = ...) -> None: ...
+        def __init__(self, name: _Optional[str] = ..., prefix: _Optional[bytes] = ..., suffix: _Optional[bytes] = ..., n: _Optional[int] = ..., separator: _Optional[str] = ...) -> None: ...
     class Member(_message.Message):
         __slots__ = ["client_address", "id", "region", "zone"]
         CLIENT_ADDRESS_FIELD_NUMBER: _ClassVar[int]
@@ -237,6 +335,7 @@ class LayoutResponse(_message.Message):
         def __init__(self, n: _Optional[int] = ..., replicas: _Optional[_Iterable[int]] = ...) -> None: ...
     BUCKETS_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
+    GROUPED_BUCKETS_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     MEMBERS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
@@ -244,12 +343,13 @@ class LayoutResponse(_message.Message):
     VERSION_FIELD_NUMBER: _ClassVar[int]
     buckets: _containers.RepeatedCompositeFieldContainer[LayoutResponse.Bucket]
     cluster: str
+    grouped_buckets: _containers.RepeatedCompositeFieldContainer[LayoutResponse.Bucket]
     id: str
     members: _containers.RepeatedCompositeFieldContainer[LayoutResponse.Member]
     partitions: int
     spaces: _containers.RepeatedCompositeFieldContainer[LayoutResponse.Space]
     version: int
-    def __init__(self, cluster: _Optional[str] = ..., id: _Optional[str] = ..., version: _Optional[int] = ..., members: _Optional[_Iterable[_Union[LayoutResponse.Member, _Mapping]]] = ..., partitions: _Optional[int] = ..., spaces: _Optional[_Iterable[_Union[LayoutResponse.Space, _Mapping]]] = ..., buckets: _Optional[_Iterable[_Union[LayoutResponse.Bucket, _Mapping]]] = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., id: _Optional[str] = ..., version: _Optional[int] = ..., members: _Optional[_Iterable[_Union[LayoutResponse.Member, _Mapping]]] = ..., partitions: _Optional[int] = ..., spaces: _Optional[_Iterable[_Union[LayoutResponse.Space, _Mapping]]] = ..., buckets: _Optional[_Iterable[_Union[LayoutResponse.Bucket, _Mapping]]] = ..., grouped_buckets: _Optional[_Iterable[_Union[LayoutResponse.Bucket, _Mapping]]] = ...) -> None: ...
 
 class Leaf(_message.Message):
     __slots__ = ["element", "path", "policy"]
@@ -305,10 +405,12 @@ class ListBucketsRequest(_message.Message):
     def __init__(self, level: _Optional[_Union[Level, str]] = ...) -> None: ...
 
 class ListBucketsResponse(_message.Message):
-    __slots__ = ["buckets"]
+    __slots__ = ["buckets", "deleting"]
     BUCKETS_FIELD_NUMBER: _ClassVar[int]
+    DELETING_FIELD_NUMBER: _ClassVar[int]
     buckets: _containers.RepeatedCompositeFieldContainer[Bucket]
-    def __init__(self, buckets: _Optional[_Iterable[_Union[Bucket, _Mapping]]] = ...) -> None: ...
+    deleting: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, buckets: _Optional[_Iterable[_Union[Bucket, _Mapping]]] = ..., deleting: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class MultiplexRequest(_message.Message):
     __slots__ = ["cancel", "operations"]
@@ -381,13 +483,14 @@ class Permissions(_message.Message):
     def __init__(self, rights: _Optional[_Iterable[_Union[Right, _Mapping]]] = ..., admin: bool = ..., requests_per_s: _Optional[int] = ..., removed: bool = ..., channels: _Optional[_Union[Channels, _Mapping]] = ...) -> None: ...
 
 class PutRequest(_message.Message):
-    __slots__ = ["bucket", "condition", "durability", "expires_ms", "first_attempt", "key", "level", "request_id", "restored", "session", "token", "ttl_ms", "value"]
+    __slots__ = ["bucket", "condition", "durability", "expires_ms", "first_attempt", "key", "lasting", "level", "request_id", "restored", "session", "token", "ttl_ms", "value"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     CONDITION_FIELD_NUMBER: _ClassVar[int]
     DURABILITY_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_MS_FIELD_NUMBER: _ClassVar[int]
     FIRST_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
+    LASTING_FIELD_NUMBER: _ClassVar[int]
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     RESTORED_FIELD_NUMBER: _ClassVar[int]
@@ -401,6 +504,7 @@ class PutRequest(_message.Message):
     expires_ms: int
     first_attempt: bool
     key: bytes
+    lasting: bool
     level: Level
     request_id: bytes
     restored: bool
@@ -408,7 +512,7 @@ class PutRequest(_message.Message):
     token: bytes
     ttl_ms: int
     value: bytes
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., token: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., durability: _Optional[_Union[Durability, str]] = ..., condition: _Optional[_Union[Condition, str]] = ..., ttl_ms: _Optional[int] = ..., expires_ms: _Optional[int] = ..., session: _Optional[bytes] = ..., request_id: _Optional[bytes] = ..., first_attempt: bool = ..., restored: bool = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., token: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., durability: _Optional[_Union[Durability, str]] = ..., condition: _Optional[_Union[Condition, str]] = ..., ttl_ms: _Optional[int] = ..., expires_ms: _Optional[int] = ..., lasting: bool = ..., session: _Optional[bytes] = ..., request_id: _Optional[bytes] = ..., first_attempt: bool = ..., restored: bool = ...) -> None: ...
 
 class Right(_message.Message):
     __slots__ = ["bucket", "prefix", "write"]
@@ -431,7 +535,7 @@ class RpcStatus(_message.Message):
     def __init__(self, code: _Optional[int] = ..., message: _Optional[str] = ..., details: _Optional[_Iterable[_Union[_any_pb2.Any, _Mapping]]] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ["after", "bucket", "cursor", "end", "level", "limit", "prefix", "snapshot", "start", "visible_only"]
+    __slots__ = ["after", "bucket", "cursor", "end", "level", "limit", "prefix", "reverse", "session", "snapshot", "start", "visible_only"]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
@@ -439,6 +543,8 @@ class ScanRequest(_message.Message):
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     PREFIX_FIELD_NUMBER: _ClassVar[int]
+    REVERSE_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
     SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     START_FIELD_NUMBER: _ClassVar[int]
     VISIBLE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -449,13 +555,15 @@ class ScanRequest(_message.Message):
     level: Level
     limit: int
     prefix: bytes
+    reverse: bool
+    session: bytes
     snapshot: bytes
     start: bytes
     visible_only: bool
-    def __init__(self, bucket: _Optional[str] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., prefix: _Optional[bytes] = ..., limit: _Optional[int] = ..., level: _Optional[_Union[Level, str]] = ..., after: _Optional[_Union[Leaf, _Mapping]] = ..., snapshot: _Optional[bytes] = ..., visible_only: bool = ..., cursor: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., prefix: _Optional[bytes] = ..., limit: _Optional[int] = ..., level: _Optional[_Union[Level, str]] = ..., after: _Optional[_Union[Leaf, _Mapping]] = ..., snapshot: _Optional[bytes] = ..., visible_only: bool = ..., cursor: _Optional[bytes] = ..., reverse: bool = ..., session: _Optional[bytes] = ...) -> None: ...
 
 class ScanResponse(_message.Message):
-    __slots__ = ["cursor", "entries", "of_snapshot"]
+    __slots__ = ["cursor", "entries", "of_snapshot", "reverse", "session"]
     class Entry(_message.Message):
         __slots__ = ["expires_ms", "key", "leaf", "token", "values"]
         EXPIRES_MS_FIELD_NUMBER: _ClassVar[int]
@@ -472,19 +580,33 @@ class ScanResponse(_message.Message):
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     OF_SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
+    REVERSE_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
     cursor: bytes
     entries: _containers.RepeatedCompositeFieldContainer[ScanResponse.Entry]
     of_snapshot: bool
-    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., of_snapshot: bool = ..., cursor: _Optional[bytes] = ...) -> None: ...
+    reverse: bool
+    session: bytes
+    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., of_snapshot: bool = ..., cursor: _Optional[bytes] = ..., reverse: bool = ..., session: _Optional[bytes] = ...) -> None: ...
+
+class SetBucketTtlRequest(_message.Message):
+    __slots__ = ["name", "ttl_ms"]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    ttl_ms: int
+    def __init__(self, name: _Optional[str] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
 
 class UpdateRequest(_message.Message):
-    __slots__ = ["add", "bucket", "durability", "expires_ms", "first_attempt", "key", "leaf", "level", "present", "put", "remove", "request_id", "session", "ttl_ms"]
+    __slots__ = ["add", "bucket", "delete_if_exists", "durability", "expires_ms", "first_attempt", "key", "lasting", "leaf", "level", "present", "put", "remove", "request_id", "session", "touch", "ttl_ms"]
     ADD_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
+    DELETE_IF_EXISTS_FIELD_NUMBER: _ClassVar[int]
     DURABILITY_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_MS_FIELD_NUMBER: _ClassVar[int]
     FIRST_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
+    LASTING_FIELD_NUMBER: _ClassVar[int]
     LEAF_FIELD_NUMBER: _ClassVar[int]
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     PRESENT_FIELD_NUMBER: _ClassVar[int]
@@ -492,13 +614,16 @@ class UpdateRequest(_message.Message):
     REMOVE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
+    TOUCH_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     add: int
     bucket: str
+    delete_if_exists: bool
     durability: Durability
     expires_ms: int
     first_attempt: bool
     key: bytes
+    lasting: bool
     leaf: Leaf
     level: Level
     present: bool
@@ -506,8 +631,9 @@ class UpdateRequest(_message.Message):
     remove: bool
     request_id: bytes
     session: bytes
+    touch: bool
     ttl_ms: int
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., durability: _Optional[_Union[Durability, str]] = ..., add: _Optional[int] = ..., put: _Optional[bytes] = ..., present: bool = ..., remove: bool = ..., leaf: _Optional[_Union[Leaf, _Mapping]] = ..., ttl_ms: _Optional[int] = ..., expires_ms: _Optional[int] = ..., session: _Optional[bytes] = ..., request_id: _Optional[bytes] = ..., first_attempt: bool = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., durability: _Optional[_Union[Durability, str]] = ..., add: _Optional[int] = ..., put: _Optional[bytes] = ..., present: bool = ..., remove: bool = ..., touch: bool = ..., delete_if_exists: bool = ..., leaf: _Optional[_Union[Leaf, _Mapping]] = ..., ttl_ms: _Optional[int] = ..., expires_ms: _Optional[int] = ..., lasting: bool = ..., session: _Optional[bytes] = ..., request_id: _Optional[bytes] = ..., first_attempt: bool = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ["bucket", "cluster", "key", "prefix", "token"]
@@ -576,7 +702,8 @@ class WhoAmIResponse(_message.Message):
     def __init__(self, name: _Optional[str] = ..., permissions: _Optional[_Union[Permissions, _Mapping]] = ..., by_certificate: bool = ..., login_required: bool = ...) -> None: ...
 
 class WriteResponse(_message.Message):
-    __slots__ = ["acks", "coordinator", "dot", "fence", "session", "sum", "token"]
+    __slots__ = ["absent", "acks", "coordinator", "dot", "fence", "session", "sum", "token"]
+    ABSENT_FIELD_NUMBER: _ClassVar[int]
     ACKS_FIELD_NUMBER: _ClassVar[int]
     COORDINATOR_FIELD_NUMBER: _ClassVar[int]
     DOT_FIELD_NUMBER: _ClassVar[int]
@@ -584,6 +711,7 @@ class WriteResponse(_message.Message):
     SESSION_FIELD_NUMBER: _ClassVar[int]
     SUM_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
+    absent: bool
     acks: int
     coordinator: str
     dot: Dot
@@ -591,7 +719,7 @@ class WriteResponse(_message.Message):
     session: bytes
     sum: int
     token: bytes
-    def __init__(self, dot: _Optional[_Union[Dot, _Mapping]] = ..., token: _Optional[bytes] = ..., acks: _Optional[int] = ..., coordinator: _Optional[str] = ..., fence: _Optional[int] = ..., sum: _Optional[int] = ..., session: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, dot: _Optional[_Union[Dot, _Mapping]] = ..., token: _Optional[bytes] = ..., acks: _Optional[int] = ..., coordinator: _Optional[str] = ..., fence: _Optional[int] = ..., sum: _Optional[int] = ..., absent: bool = ..., session: _Optional[bytes] = ...) -> None: ...
 
 class Level(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
