@@ -1,7 +1,7 @@
 # The client library: public headers in include/kv, which show nothing of gRPC or Protobuf.
 kv_library(kv_client
-  SRCS src/async.cc src/batch_failover.cc src/batch_pipeline.cc src/batch_retry.cc src/client.cc src/cluster.cc src/codec.cc src/endpoints.cc src/failure.cc src/limits.cc
-       src/messages.cc src/node.cc src/ordered_cluster.cc src/probe.cc src/regions.cc src/removal.cc src/single.cc src/watch.cc
+  SRCS src/async.cc src/batch_failover.cc src/batch_pipeline.cc src/batch_retry.cc src/buckets.cc src/client.cc src/cluster.cc src/codec.cc src/endpoints.cc src/failure.cc src/limits.cc
+       src/leaves.cc src/messages.cc src/node.cc src/ordered_cluster.cc src/probe.cc src/regions.cc src/removal.cc src/scan.cc src/single.cc src/watch.cc
        src/cache/cache.cc src/cache/change_watch.cc src/cache/write_back.cc
        src/connected/course.cc src/connected/fleet.cc src/connected/health.cc src/connected/hedged_get.cc src/connected/places.cc
        src/connected/router.cc

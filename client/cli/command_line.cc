@@ -143,7 +143,8 @@ void CommandLine::declare(const CommandEntry& entry) {
   CLI::App* app = app_.add_subcommand(entry.name, entry.summary);
   // Global flags may follow the command.
   app->fallthrough();
-  app->footer(absl::StrCat("Global flags, environment and exit codes: kv --help\n", entry.help));
+  app->footer(absl::StrCat(kGlobalFlagsHint, entry.help));
+  if (!entry.actions.empty()) app->formatter(std::make_shared<HelpFormat>(entry.actions));
   Declared& declared = commands_[entry.name];
   declared.command = entry.make();
   declared.flags = std::make_unique<Flags>(*app, options_);

@@ -1,6 +1,7 @@
 #include "client/cli/help_format.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_replace.h>
@@ -30,9 +31,55 @@ std::string wrapped(absl::string_view text, std::size_t width) {
   return lines;
 }
 
+std::string filled(const std::string& text) {
+  std::vector<std::string> lines;
+  std::vector<absl::string_view> paragraph;
+  const auto end_paragraph = [&] {
+    if (!paragraph.empty()) lines.push_back(wrapped(absl::StrJoin(paragraph, " "), kWidth));
+    paragraph.clear();
+  };
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+    const bool is_text = !line.empty() && !absl::ascii_isspace(line.front());
+    if (is_text) {
+      paragraph.push_back(line);
+      continue;
+    }
+    end_paragraph();
+    const std::size_t indent = std::min(line.find_first_not_of(' '), line.size());
+    lines.push_back(std::string(indent, ' ') +
+                    absl::StrReplaceAll(wrapped(line.substr(indent), kWidth - indent),
+                                        {{"\n", "\n" + std::string(indent, ' ')}}));
+  }
+  end_paragraph();
+  return absl::StrJoin(lines, "\n");
+}
+
 }  // namespace
 
-HelpFormat::HelpFormat() { column_width(kFlagColumns); }
+HelpFormat::HelpFormat(std::vector<ActionHelp> actions) : actions_(std::move(actions)) {
+  column_width(kFlagColumns);
+}
+
+std::string HelpFormat::make_help(const CLI::App* app, std::string name,
+                                  CLI::AppFormatMode mode) const {
+  const CLI::Option* given = app->get_option_no_throw("ACTION");
+  const std::string word = given == nullptr || given->empty() ? name.substr(name.rfind(' ') + 1)
+                                                              : given->results().front();
+  for (const ActionHelp& action : actions_)
+    if (absl::EqualsIgnoreCase(action.name, word)) return make_action_help(*app, action);
+  return CLI::Formatter::make_help(app, std::move(name), mode);
+}
+
+std::string HelpFormat::make_action_help(const CLI::App& command, const ActionHelp& action) const {
+  std::vector<const CLI::Option*> options;
+  options.reserve(action.flags.size());
+  for (const std::string& flag : action.flags) options.push_back(command.get_option(flag));
+  return absl::StrCat(action.summary, "\nUsage: kv ", command.get_name(), " ", action.name,
+                      " [OPTIONS]", action.arguments.empty() ? "" : " ", action.arguments, "\n",
+                      filled(action.examples),
+                      options.empty() ? "" : make_group("Options", false, options),
+                      filled(action.details), "\n", kGlobalFlagsHint);
+}
 
 std::string HelpFormat::make_subcommand(const CLI::App* command) const {
   std::ostringstream out;
@@ -57,27 +104,7 @@ std::string HelpFormat::make_option_desc(const CLI::Option* option) const {
 }
 
 std::string HelpFormat::make_footer(const CLI::App* app) const {
-  std::vector<std::string> lines;
-  std::vector<absl::string_view> paragraph;
-  const auto end_paragraph = [&] {
-    if (!paragraph.empty()) lines.push_back(wrapped(absl::StrJoin(paragraph, " "), kWidth));
-    paragraph.clear();
-  };
-  const std::string footer = CLI::Formatter::make_footer(app);
-  for (const absl::string_view line : absl::StrSplit(footer, '\n')) {
-    const bool is_text = !line.empty() && !absl::ascii_isspace(line.front());
-    if (is_text) {
-      paragraph.push_back(line);
-      continue;
-    }
-    end_paragraph();
-    const std::size_t indent = std::min(line.find_first_not_of(' '), line.size());
-    lines.push_back(std::string(indent, ' ') +
-                    absl::StrReplaceAll(wrapped(line.substr(indent), kWidth - indent),
-                                        {{"\n", "\n" + std::string(indent, ' ')}}));
-  }
-  end_paragraph();
-  return absl::StrJoin(lines, "\n");
+  return filled(CLI::Formatter::make_footer(app));
 }
 
 }  // namespace kv::cli

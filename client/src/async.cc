@@ -86,9 +86,8 @@ absl::Status check(const Waiting& call) {
   if (absl::Status status = check_timeout(call.options.timeout); !status.ok()) return status;
   if (absl::Status status = check_text("bucket name", operation.bucket); !status.ok())
     return status;
-  if (absl::Status status = check_request_id(operation.request_id); !status.ok()) return status;
   if (absl::Status status = check_session(call.single.session); !status.ok()) return status;
-  return check_write(operation.key, operation.value, operation.token);
+  return check_operation(operation);
 }
 
 std::size_t size_of(const Operation& operation) {
@@ -206,6 +205,7 @@ class Async::Impl {
   bool conclude(Waiting& call, const Route& route, Exchange& exchange) {
     if (exchange.is_left_out()) {
       cluster_.cancel_attempt(route);
+      call.alone = true;  // Only a single get is given the time for a slow transfer.
       return false;
     }
     std::optional<Verdict> verdict = cluster_.end_attempt(routing_of(call), route, exchange.reply);
@@ -437,6 +437,7 @@ Waiting write_call(absl::string_view key, const WriteOptions& options, Async::Wr
   call.operation.token = options.token;
   call.operation.condition = options.condition;
   call.operation.restored = options.restored;
+  call.operation.lasting = options.lasting;
   call.operation.ttl = options.ttl;
   call.operation.expires_ms = options.expires_ms;
   call.operation.request_id = options.request_id;
@@ -490,6 +491,18 @@ void Async::add(absl::string_view key, std::int64_t amount, const WriteOptions& 
   impl_->submit(std::move(call));
 }
 
+void Async::touch(absl::string_view key, const WriteOptions& options, WriteDone done) {
+  Waiting call = write_call(key, options, std::move(done));
+  call.operation.kind = Operation::Kind::kTouch;
+  impl_->submit(std::move(call));
+}
+
+void Async::delete_if_exists(absl::string_view key, const WriteOptions& options, WriteDone done) {
+  Waiting call = write_call(key, options, std::move(done));
+  call.operation.kind = Operation::Kind::kDeleteIfExists;
+  impl_->submit(std::move(call));
+}
+
 std::future<Result<GetResult>> Async::get(absl::string_view key, const ReadOptions& options) {
   return as_future<GetResult>([&](GetDone done) { get(key, options, std::move(done)); });
 }
@@ -504,6 +517,14 @@ std::future<Result<WriteResult>> Async::add(absl::string_view key, std::int64_t 
                                             const WriteOptions& options) {
   return as_future<WriteResult>(
       [&](WriteDone done) { add(key, amount, options, std::move(done)); });
+}
+std::future<Result<WriteResult>> Async::touch(absl::string_view key, const WriteOptions& options) {
+  return as_future<WriteResult>([&](WriteDone done) { touch(key, options, std::move(done)); });
+}
+std::future<Result<WriteResult>> Async::delete_if_exists(absl::string_view key,
+                                                         const WriteOptions& options) {
+  return as_future<WriteResult>(
+      [&](WriteDone done) { delete_if_exists(key, options, std::move(done)); });
 }
 
 }  // namespace kv::client

@@ -174,5 +174,20 @@ TEST(Async, ASessionGoesWithItsCall) {
   EXPECT_EQ(node.last_get().session(), "seen");
 }
 
+TEST(Async, TouchAndDeleteIfExistsSayWhetherThereWasAValue) {
+  FakeNode node;
+  node.store().write("k", "v", "");
+  const auto client = client_of({node.address()});
+  Async async(*client);
+  const WriteOptions options{.timeout = kPatience, .ttl = milliseconds(7)};
+  EXPECT_FALSE(async.touch("k", options).get()->absent);
+  EXPECT_EQ(node.last_update().ttl_ms(), 7U);
+  EXPECT_EQ(async.delete_if_exists("k", {.token = "t"}).get().failure().code,
+            absl::StatusCode::kInvalidArgument);
+  EXPECT_FALSE(async.delete_if_exists("k", options).get()->absent);
+  EXPECT_TRUE(async.delete_if_exists("k", options).get()->absent);
+  EXPECT_TRUE(async.touch("k", options).get()->absent);
+}
+
 }  // namespace
 }  // namespace kv::client::async_test

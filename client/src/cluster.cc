@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/src/connected/health.h"
 #include "client/src/stream/blocking_attempt.h"
 #include "client/src/stream/multiplexer.h"
 
@@ -9,7 +10,10 @@ namespace kv::client {
 
 Reply call_unary(const Route& route, Cluster::Attempt attempt) {
   grpc::ClientContext context;
-  route.stubs->prepare(context, route.until);
+  const bool is_extended = route.is_large && route.transfer_until > route.until;
+  route.stubs->prepare(context, is_extended ? route.transfer_until : route.until);
+  const std::jthread guard =
+      is_extended ? cancel_if_silent(*route.node, context, route.until) : std::jthread();
   Reply reply{.status = attempt(*route.stubs, context)};
   const auto& trailers = context.GetServerTrailingMetadata();
   if (const auto region = trailers.find("kv-region"); region != trailers.end())
@@ -30,6 +34,8 @@ std::optional<Failure> Cluster::run(const Call& call, Attempt attempt) {
 
 std::optional<Failure> Cluster::execute(Call call, Exchange& exchange) {
   call.can_share_stream = true;
+  call.is_large = exchange.request.put().value().size() + exchange.request.update().put().size() >
+                  kLargeRequestBytes;
   return run_attempts(call, [&](Route& route) {
     Reply reply = send_exchange(call, route, exchange);
     // After an attempt that was certainly not applied, the next one still counts as the first.

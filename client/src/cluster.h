@@ -28,6 +28,8 @@ namespace kv::client {
 class Multiplexer;
 struct Exchange;
 
+inline constexpr std::size_t kLargeRequestBytes = 64 * 1024;
+
 // One request of a caller, however often it is sent.
 struct Call {
   RequestKind kind = RequestKind::kRead;
@@ -37,6 +39,8 @@ struct Call {
   absl::string_view key{};
   absl::string_view sticky_to{};  // see ReadOptions
   bool can_share_stream = false;  // It is a single get, put, delete or update.
+  bool is_prefix = false;         // `key` is the prefix of a scan.
+  bool is_large = false;          // It sends more than kLargeRequestBytes.
 };
 
 // The node that one attempt goes to.
@@ -46,6 +50,9 @@ struct Route {
   std::shared_ptr<Node::Stubs> stubs{};
   Clock::time_point sent{};
   Clock::time_point until{};  // The deadline of the attempt.
+  // If it is later than `until`, an attempt that moves a large value may take so long.
+  Clock::time_point transfer_until{};
+  bool is_large = false;
 };
 
 class Cluster {

@@ -1,5 +1,6 @@
 #include "client/src/failure.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 
 #include <algorithm>
@@ -19,6 +20,13 @@ std::optional<v1::Failure> packed_failure(const grpc::Status& status) {
     if (detail.Is<v1::Failure>() && detail.UnpackTo(&failure)) return failure;
   }
   return std::nullopt;
+}
+
+// Nodes before version 0.5.0 reject newer updates and expiring numbers with these words.
+bool is_from_older_node(const v1::Failure& failure) {
+  return failure.code() == grpc::StatusCode::INVALID_ARGUMENT &&
+         (absl::StrContains(failure.message(), "names no operation that is known here") ||
+          absl::StrContains(failure.message(), "where a write sums up others"));
 }
 
 Verdict judge_answer(const v1::Failure& message, RequestKind kind) {
@@ -71,6 +79,8 @@ Failure to_failure(const v1::Failure& message, RequestKind kind) {
   Failure failure;
   failure.code = static_cast<absl::StatusCode>(message.code());
   failure.message = message.message();
+  if (is_from_older_node(message))
+    failure.message += "; the node runs an older version: upgrade all nodes first";
   constexpr std::uint64_t kLongestWaitMs = 3'600'000;
   failure.retry_after =
       std::chrono::milliseconds(std::min(message.retry_after_ms(), kLongestWaitMs));

@@ -73,6 +73,17 @@ absl::Status check_request_id(absl::string_view id) {
   return check_size("request id", id.size(), kMaxRequestIdBytes);
 }
 
+absl::Status check_operation(const Operation& operation) {
+  const bool needs_value = operation.kind == Operation::Kind::kTouch ||
+                           operation.kind == Operation::Kind::kDeleteIfExists;
+  if (needs_value && (!operation.token.empty() || operation.condition != Condition::kNone))
+    return absl::InvalidArgumentError(
+        "touch and delete_if_exists apply to whatever value the key has; call them without a token "
+        "and a condition");
+  absl::Status status = check_write(operation.key, operation.value, operation.token);
+  return status.ok() ? check_request_id(operation.request_id) : status;
+}
+
 absl::Status check_batch(const std::vector<Operation>& operations) {
   if (operations.size() > kMaxBatchOperations) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -81,9 +92,7 @@ absl::Status check_batch(const std::vector<Operation>& operations) {
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < operations.size(); ++i) {
     const Operation& operation = operations[i];
-    absl::Status status = check_write(operation.key, operation.value, operation.token);
-    if (status.ok()) status = check_request_id(operation.request_id);
-    if (!status.ok()) {
+    if (const absl::Status status = check_operation(operation); !status.ok()) {
       return absl::InvalidArgumentError(absl::StrCat("operation ", i + 1, ": ", status.message()));
     }
     bytes += operation.key.size() + operation.value.size() + operation.token.size() +
@@ -100,6 +109,7 @@ absl::Status check_scan(const ScanOptions& options) {
     return status;
   if (absl::Status status = check_size("start", options.start.size(), kMaxKeyBytes); !status.ok())
     return status;
+  if (absl::Status status = check_session(options.session); !status.ok()) return status;
   return check_size("end", options.end.size(), kMaxKeyBytes);
 }
 

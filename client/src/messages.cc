@@ -24,6 +24,14 @@ v1::Level to_message(Level level) {
   return v1::LEVEL_UNSPECIFIED;
 }
 
+v1::Leaf to_message(const Leaf& leaf) {
+  v1::Leaf message;
+  for (const std::string& field : leaf.path) message.add_path(field);
+  message.set_policy(leaf.policy);
+  message.set_element(leaf.element);
+  return message;
+}
+
 namespace {
 
 v1::Durability to_message(Durability durability) {
@@ -34,14 +42,6 @@ v1::Condition to_message(Condition condition) {
   return condition == Condition::kIfAbsent    ? v1::IF_ABSENT
          : condition == Condition::kIfCurrent ? v1::IF_CURRENT
                                               : v1::CONDITION_UNSPECIFIED;
-}
-
-v1::Leaf to_message(const Leaf& leaf) {
-  v1::Leaf message;
-  for (const std::string& field : leaf.path) message.add_path(field);
-  message.set_policy(leaf.policy);
-  message.set_element(leaf.element);
-  return message;
 }
 
 Dot to_dot(const v1::Dot& dot) { return Dot{.actor = dot.actor(), .counter = dot.counter()}; }
@@ -73,6 +73,13 @@ Request write_request(absl::string_view key, const WriteOptions& options) {
   return request;
 }
 
+template <typename Request>
+void set_lifetime(Request& request, const WriteOptions& options) {
+  request.set_ttl_ms(static_cast<std::uint64_t>(options.ttl.count()));
+  request.set_expires_ms(options.expires_ms);
+  request.set_lasting(options.lasting);
+}
+
 }  // namespace
 
 Failure to_failure(const absl::Status& refusal) {
@@ -93,8 +100,7 @@ v1::PutRequest put_request(absl::string_view key, absl::string_view value,
   auto request = write_request<v1::PutRequest>(key, options);
   request.set_value(text(value));
   request.set_restored(options.restored);
-  request.set_ttl_ms(static_cast<std::uint64_t>(options.ttl.count()));
-  request.set_expires_ms(options.expires_ms);
+  set_lifetime(request, options);
   request.set_token(options.token);
   request.set_condition(to_message(options.condition));
   return request;
@@ -104,6 +110,7 @@ v1::UpdateRequest add_request(absl::string_view key, std::int64_t amount,
                               const WriteOptions& options) {
   auto request = write_request<v1::UpdateRequest>(key, options);
   request.set_add(amount);
+  set_lifetime(request, options);
   return request;
 }
 
@@ -111,8 +118,7 @@ v1::UpdateRequest update_request(absl::string_view key, const Leaf& leaf, const 
                                  const WriteOptions& options) {
   auto request = write_request<v1::UpdateRequest>(key, options);
   if (leaf != Leaf{}) *request.mutable_leaf() = to_message(leaf);
-  request.set_ttl_ms(static_cast<std::uint64_t>(options.ttl.count()));
-  request.set_expires_ms(options.expires_ms);
+  set_lifetime(request, options);
   switch (change.kind) {
     case LeafChange::Kind::kAdd:
       request.set_add(change.amount);
@@ -128,6 +134,27 @@ v1::UpdateRequest update_request(absl::string_view key, const Leaf& leaf, const 
       request.set_remove(true);
       break;
   }
+  return request;
+}
+
+v1::UpdateRequest update_request(const Operation& operation, const WriteOptions& options) {
+  if (operation.kind == Operation::Kind::kUpdate)
+    return update_request(operation.key, operation.leaf, operation.change, options);
+  auto request = write_request<v1::UpdateRequest>(operation.key, options);
+  if (operation.kind == Operation::Kind::kTouch) {
+    request.set_touch(true);
+    set_lifetime(request, options);
+  } else {
+    request.set_delete_if_exists(true);
+  }
+  return request;
+}
+
+v1::DeleteLeavesRequest delete_leaves_request(absl::string_view key,
+                                              const std::vector<std::string>& path,
+                                              const WriteOptions& options) {
+  auto request = write_request<v1::DeleteLeavesRequest>(key, options);
+  for (const std::string& field : path) request.add_path(field);
   return request;
 }
 
@@ -161,6 +188,7 @@ v1::BatchRequest batch_request(const std::vector<Operation>& operations,
     write.token = operation.token;
     write.condition = operation.condition;
     write.restored = operation.restored;
+    write.lasting = operation.lasting;
     write.ttl = operation.ttl;
     write.expires_ms = operation.expires_ms;
     write.request_id = operation.request_id;
@@ -177,8 +205,9 @@ v1::BatchRequest batch_request(const std::vector<Operation>& operations,
         *added->mutable_delete_() = delete_request(operation.key, write);
         break;
       case Operation::Kind::kUpdate:
-        *added->mutable_update() =
-            update_request(operation.key, operation.leaf, operation.change, write);
+      case Operation::Kind::kTouch:
+      case Operation::Kind::kDeleteIfExists:
+        *added->mutable_update() = update_request(operation, write);
         break;
     }
   }
@@ -200,6 +229,8 @@ v1::ScanRequest scan_request(const ScanOptions& options, const std::string& last
   request.set_start(last.empty() ? options.start : last_leaf.has_value() ? last : successor(last));
   if (last_leaf.has_value()) *request.mutable_after() = to_message(*last_leaf);
   request.set_end(options.end);
+  request.set_reverse(options.reverse);
+  if (options.session != nullptr) request.set_session(options.session->bytes);
   request.set_snapshot(options.snapshot);
   request.set_visible_only(!options.include_expired);
   request.set_prefix(options.prefix);
@@ -236,7 +267,8 @@ WriteResult to_result(v1::WriteResponse&& response) {
                      .acks = response.acks(),
                      .coordinator = std::move(*response.mutable_coordinator()),
                      .fence = response.fence(),
-                     .sum = response.has_sum() ? std::optional(response.sum()) : std::nullopt};
+                     .sum = response.has_sum() ? std::optional(response.sum()) : std::nullopt,
+                     .absent = response.absent()};
 }
 
 OperationResult to_result(v1::BatchResponse::Result&& result, Operation::Kind kind) {

@@ -15,6 +15,7 @@
 namespace kv::client {
 
 v1::Level to_message(Level level);
+v1::Leaf to_message(const Leaf& leaf);
 
 // A refusal that a check made here, in the form of a node's.
 Failure to_failure(const absl::Status& refusal);
@@ -26,6 +27,11 @@ v1::UpdateRequest add_request(absl::string_view key, std::int64_t amount,
                               const WriteOptions& options);
 v1::UpdateRequest update_request(absl::string_view key, const Leaf& leaf, const LeafChange& change,
                                  const WriteOptions& options);
+// For the kinds kUpdate, kTouch and kDeleteIfExists.
+v1::UpdateRequest update_request(const Operation& operation, const WriteOptions& options);
+v1::DeleteLeavesRequest delete_leaves_request(absl::string_view key,
+                                              const std::vector<std::string>& path,
+                                              const WriteOptions& options);
 v1::LeavesRequest leaves_request(absl::string_view key, const std::vector<std::string>& path,
                                  const ReadOptions& options);
 v1::DeleteRequest delete_request(absl::string_view key, const WriteOptions& options);

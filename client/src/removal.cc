@@ -1,9 +1,10 @@
-// Client::remove(). Nodes remove one leaf at a time, so it lists the leaves and removes each.
+// Client::remove(). The node removes the leaves, in as many requests as that takes.
 #include <absl/strings/str_cat.h>
 #include <absl/types/span.h>
 
 #include <utility>
 
+#include "client/src/calls.h"
 #include "client/src/messages.h"
 #include "client/src/single.h"
 #include "kv/client.h"
@@ -49,16 +50,10 @@ Failure after_a_part(Failure failure) {
   return failure;
 }
 
-}  // namespace
-
-Result<std::optional<WriteResult>> Client::remove(absl::string_view key,
-                                                  const std::vector<std::string>& path,
-                                                  const WriteOptions& options) {
-  if (!options.token.empty() || options.condition != Condition::kNone)
-    return to_failure(absl::InvalidArgumentError(
-        "a set or map has no token and takes no condition; call remove() without them"));
-  if (absl::Status status = check_request_id(options.request_id); !status.ok())
-    return to_failure(status);
+// For nodes before version 0.5.0.
+Result<std::optional<WriteResult>> list_and_remove(Client& client, absl::string_view key,
+                                                   const std::vector<std::string>& path,
+                                                   const WriteOptions& options) {
   std::vector<Leaf> found;
   const ReadOptions read{.bucket = options.bucket,
                          .level = options.level,
@@ -66,7 +61,7 @@ Result<std::optional<WriteResult>> Client::remove(absl::string_view key,
                          .session = options.session,
                          .sticky_to = options.sticky_to,
                          .include_expired = true};
-  const auto listed = leaves(key, path, read, [&](LeafEntry&& entry) {
+  const auto listed = client.leaves(key, path, read, [&](LeafEntry&& entry) {
     found.push_back(std::move(entry.leaf));
     return true;
   });
@@ -77,7 +72,7 @@ Result<std::optional<WriteResult>> Client::remove(absl::string_view key,
   for (std::size_t from = 0; from < found.size(); from += at_once) {
     const auto some = absl::MakeConstSpan(found).subspan(from, at_once);
     std::optional<Failure> failure;
-    for (const OperationResult& result : send_removals(*this, key, some, options)) {
+    for (const OperationResult& result : send_removals(client, key, some, options)) {
       if (result.ok())
         latest = std::get<WriteResult>(*result);
       else if (!failure.has_value() || result.failure().outcome == Outcome::kUnknown)
@@ -85,6 +80,51 @@ Result<std::optional<WriteResult>> Client::remove(absl::string_view key,
     }
     if (failure.has_value()) return latest.has_value() ? after_a_part(*failure) : *failure;
   }
+  return latest;
+}
+
+}  // namespace
+
+Result<std::optional<WriteResult>> Client::remove(absl::string_view key,
+                                                  const std::vector<std::string>& path,
+                                                  const WriteOptions& options) {
+  if (!options.token.empty() || options.condition != Condition::kNone)
+    return to_failure(absl::InvalidArgumentError(
+        "a set or map has no token and takes no condition; call remove() without them"));
+  if (absl::Status status = check_request_id(options.request_id); !status.ok())
+    return to_failure(status);
+  if (absl::Status status = check_key_call(key, options); !status.ok()) return to_failure(status);
+  v1::DeleteLeavesRequest request = delete_leaves_request(key, path, options);
+  const Call call{prepare_write(*cluster_, request), options.timeout, options.bucket, key,
+                  options.sticky_to};
+  bool may_have_removed = false;
+  std::optional<WriteResult> latest;
+  do {
+    if (options.session != nullptr) request.set_session(options.session->bytes);
+    v1::DeleteLeavesResponse part;
+    const auto attempt = [&](Node::Stubs& stubs, grpc::ClientContext& context) {
+      grpc::Status status = stubs.key_value->DeleteLeaves(&context, request, &part);
+      if (!status.ok() && judge(status, call.kind, "").failure.outcome == Outcome::kUnknown) {
+        request.clear_first_attempt();
+        may_have_removed = true;
+      }
+      return status;
+    };
+    std::optional<Failure> failure =
+        run_new_method(*cluster_, call, "delete a set or map", attempt);
+    if (failure.has_value() && failure->code == absl::StatusCode::kUnimplemented) {
+      WriteOptions rest = options;
+      rest.first_attempt &= request.first_attempt();
+      const auto removed = list_and_remove(*this, key, path, rest);
+      if (removed.ok()) return removed->has_value() ? *removed : latest;
+      failure = removed.failure();
+    }
+    if (failure.has_value()) return may_have_removed ? after_a_part(*failure) : *failure;
+    note_session(options.session, part.session());
+    if (part.has_last()) latest = to_result(std::move(*part.mutable_last()));
+    may_have_removed |= latest.has_value();
+    request.set_cursor(part.cursor());
+  } while (!request.cursor().empty());
   return latest;
 }
 

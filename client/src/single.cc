@@ -23,6 +23,7 @@ WriteOptions write_options_of(const Operation& operation, const BatchOptions& ba
   options.durability = batch.durability;
   options.condition = operation.condition;
   options.restored = operation.restored;
+  options.lasting = operation.lasting;
   options.ttl = operation.ttl;
   options.expires_ms = operation.expires_ms;
   options.request_id = operation.request_id;
@@ -44,11 +45,10 @@ v1::MultiplexRequest::Operation stream_request(const Operation& operation,
   const WriteOptions write = write_options_of(operation, options, single);
   if (operation.kind == Operation::Kind::kDelete)
     *request.mutable_delete_() = delete_request(operation.key, write);
-  else if (operation.kind == Operation::Kind::kUpdate)
-    *request.mutable_update() =
-        update_request(operation.key, operation.leaf, operation.change, write);
-  else
+  else if (operation.kind == Operation::Kind::kPut)
     *request.mutable_put() = put_request(operation.key, operation.value, write);
+  else
+    *request.mutable_update() = update_request(operation, write);
   return request;
 }
 
@@ -62,6 +62,10 @@ OperationResult send_single(Client& client, const Operation& operation, const Ba
     return as_operation(client.del(operation.key, write));
   if (operation.kind == Operation::Kind::kUpdate)
     return as_operation(client.update(operation.key, operation.leaf, operation.change, write));
+  if (operation.kind == Operation::Kind::kTouch)
+    return as_operation(client.touch(operation.key, write));
+  if (operation.kind == Operation::Kind::kDeleteIfExists)
+    return as_operation(client.delete_if_exists(operation.key, write));
   return as_operation(client.put(operation.key, operation.value, write));
 }
 

@@ -143,7 +143,13 @@ class FakeNode::KeyValue : public v1::KeyValue::Service {
                       v1::WriteResponse* response) override {
     remember(node_.last_update_, *request);
     if (const auto status = node_.before("Update", *context); status.has_value()) return *status;
-    *response = node_.store_->write(request->key(), std::to_string(request->add()), "");
+    const std::optional<std::string> value = node_.store_->value(request->key());
+    if (!request->touch() && !request->delete_if_exists())
+      *response = node_.store_->write(request->key(), std::to_string(request->add()), "");
+    else if (value.has_value())
+      *response = node_.store_->write(request->key(), request->touch() ? value : std::nullopt, "");
+    else
+      response->set_absent(true);
     answer_session(*request, *response);
     return grpc::Status::OK;
   }

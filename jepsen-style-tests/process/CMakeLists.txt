@@ -43,10 +43,13 @@ kv_test(e2e_traps_test E2E TIMEOUT 180 SRCS consistency/traps_test.cc DEPS kv_e2
 
 set(arg_TIMEOUT 120)
 foreach(script IN ITEMS
+    buckets/bucket_deletion
     buckets/bucket_ttls
     cli/backup
     cli/locks
     cli/merged_backup
+    cli/native_api
+    cli/slow_transfers
     consistency/batch_order
     consistency/levels
     operations/safe_to_stop
@@ -101,7 +104,7 @@ kv_binary(kv_e2e_sequential_client SRCS sequential/main.cc DEPS kv_sequential nl
 
 # The programs that these tests start.
 add_dependencies(kv_tests_nodes kvnode kv)
-add_dependencies(kv_tests_e2e kvnode kv kvnode_planted jepsen bad_disk slow_link
+add_dependencies(kv_tests_e2e kvnode kv kvnode_planted jepsen bad_disk slow_link kv_e2e_client_driver
                  example_account example_balancing example_cart example_feed example_resilience example_sessions example_views example_weather)
 
 # With Debian's Redis only. The stage "migrate" of scripts/test runs the rest.

@@ -1,11 +1,11 @@
 # The commands, without the command line that chooses among them.
 kv_library(kv_cli_commands
-  SRCS advice.cc bench/bench_command.cc bench/data_set.cc buckets/bucket_command.cc buckets/bucket_drop.cc cluster/cluster_command.cc cluster/cluster_scale.cc commands.cc
+  SRCS advice.cc bench/bench_command.cc bench/data_set.cc buckets/bucket_command.cc buckets/bucket_drop.cc buckets/bucket_help.cc cluster/cluster_command.cc cluster/cluster_scale.cc commands.cc
        completion/completion.cc inspect/conflicts_command.cc inspect/converged_command.cc keys/count_command.cc keys/del_command.cc keys/deletion.cc
        exit_code.cc inspect/explain_command.cc export/export_command.cc export/exporter.cc flags.cc keys/get_command.cc cluster/health.cc help_command.cc
        import/advice.cc import/import_command.cc import/import_log.cc import/importer.cc import/plan.cc import/screen.cc
        import/targets.cc import/unfinished.cc keys/incr_command.cc io/input.cc io/interrupt.cc keys/keys.cc keys/leaves.cc keys/map_command.cc suggestions.cc io/output.cc keys/put_command.cc
-       keys/scan_command.cc keys/scan_printer.cc io/session_file.cc keys/set_command.cc cluster/status_command.cc cluster/status_regions.cc io/terminal.cc cluster/top_command.cc keys/ttl_command.cc inspect/wait_command.cc keys/watch_command.cc
+       keys/scan_command.cc keys/scan_printer.cc io/session_file.cc keys/set_command.cc cluster/status_command.cc cluster/status_regions.cc io/terminal.cc cluster/top_command.cc keys/touch_command.cc keys/ttl_command.cc inspect/wait_command.cc keys/watch_command.cc
        backup/backup_command.cc backup/lifted_limits.cc backup/restore_command.cc
        cluster/kubernetes/controller.cc cluster/kubernetes/quantity.cc cluster/kubernetes/rollout.cc cluster/probes.cc
        export/rdb_export.cc export/rdb_keys.cc export/rdb_streams.cc export/spool.cc import/append_only.cc

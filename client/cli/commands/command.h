@@ -57,11 +57,22 @@ class ClientCommand : public Command {
   bool is_foreign_code_ = false;
 };
 
+// What `kv COMMAND ACTION --help` prints, in this order.
+struct ActionHelp {
+  std::string name{};
+  std::string summary{};
+  std::string arguments{};
+  std::string examples{};  // The usual case comes first.
+  std::vector<std::string> flags{};
+  std::string details{};
+};
+
 struct CommandEntry {
   const char* name;
   const char* summary;  // in the list of commands
   std::string help;     // after the flags in `kv NAME --help`
   std::unique_ptr<Command> (*make)();
+  std::vector<ActionHelp> actions{};  // Empty: `help` explains them all.
 };
 
 template <typename T>

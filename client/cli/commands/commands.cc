@@ -12,6 +12,7 @@ CommandEntry del_command();
 CommandEntry scan_command();
 CommandEntry count_command();
 CommandEntry ttl_command();
+CommandEntry touch_command();
 CommandEntry watch_command();
 CommandEntry export_command();
 CommandEntry import_command();
@@ -38,14 +39,14 @@ CommandEntry completion_command();
 CommandEntry help_command();
 
 std::vector<CommandEntry> all_commands() {
-  return {put_command(),        get_command(),     del_command(),       scan_command(),
-          count_command(),      ttl_command(),     watch_command(),     export_command(),
-          import_command(),     backup_command(),  restore_command(),   migrate_command(),
-          bucket_command(),     set_command(),     map_command(),       wait_command(),
-          converged_command(),  explain_command(), conflicts_command(), incr_command(),
-          lock_command(),       user_command(),    login_command(),     whoami_command(),
-          status_command(),     cluster_command(), top_command(),       bench_command(),
-          completion_command(), help_command()};
+  return {put_command(),     get_command(),        del_command(),     scan_command(),
+          count_command(),   ttl_command(),        touch_command(),   watch_command(),
+          export_command(),  import_command(),     backup_command(),  restore_command(),
+          migrate_command(), bucket_command(),     set_command(),     map_command(),
+          wait_command(),    converged_command(),  explain_command(), conflicts_command(),
+          incr_command(),    lock_command(),       user_command(),    login_command(),
+          whoami_command(),  status_command(),     cluster_command(), top_command(),
+          bench_command(),   completion_command(), help_command()};
 }
 
 ExitCode ClientCommand::run(const Options& options, Console& console) {

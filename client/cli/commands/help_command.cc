@@ -21,7 +21,6 @@ class Help : public Command {
       console.out << line_->get_formatter()->make_help(line_, "kv", CLI::AppFormatMode::Normal);
       return finish_output(kOk, options.output, console);
     }
-    // "kv help bucket create": the help of bucket has it.
     const std::string& name = words_.front();
     const auto found =
         line_->get_subcommands([&](const CLI::App* each) { return each->get_name() == name; });
@@ -32,11 +31,21 @@ class Help : public Command {
               absl::StrCat("there is no command \"", name, "\"", meant.empty() ? "" : "; ", meant)),
           options.output, console);
     }
-    console.out << found.front()->help("kv");
+    console.out << found.front()->get_formatter()->make_help(found.front(), topic(),
+                                                             CLI::AppFormatMode::Normal);
     return finish_output(kOk, options.output, console);
   }
 
  private:
+  // "kv bucket create" if that action has a help of its own, otherwise "kv bucket".
+  std::string topic() const {
+    for (const CommandEntry& command : all_commands())
+      for (const ActionHelp& action : command.actions)
+        if (words_.size() > 1 && words_[0] == command.name && words_[1] == action.name)
+          return absl::StrCat("kv ", command.name, " ", action.name);
+    return "kv " + words_.front();
+  }
+
   std::vector<std::string> words_;
   const CLI::App* line_ = nullptr;
 };

@@ -22,6 +22,7 @@ const std::map<std::string, std::string>& other_names() {
   const std::string status = "kv status shows the nodes";
   const std::string watch = "kv watch prints changes as they happen";
   const std::string ttl = "kv put KEY VALUE --ttl 30s stores a value for that time";
+  const std::string touch = "kv touch KEY --ttl 30s gives a value a new TTL";
   const std::string bucket = "kv bucket create, ls, show and drop are for buckets";
   static const std::map<std::string, std::string> names = {
       {"read", get},
@@ -54,7 +55,8 @@ const std::map<std::string, std::string>& other_names() {
       {"subscribe", watch},
       {"tail", watch},
       {"follow", watch},
-      {"expire", ttl},
+      {"expire", touch},
+      {"renew", touch},
       {"setex", ttl},
       {"buckets", bucket},
       {"create", bucket},

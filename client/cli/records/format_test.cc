@@ -162,9 +162,9 @@ TEST(JsonLine, RefusalsSayWhatIsWrong) {
             "\"value_base64\" must be a string");
   EXPECT_EQ(refusal_of_json(R"({"key":"k","key_base64":"aw==","value":"v"})"), "more than one key");
   EXPECT_EQ(refusal_of_json(R"({"key":"k","value":"v","value":"v"})"), "more than one value");
-  EXPECT_EQ(
-      refusal_of_json(R"({"key":"k","value":"v","ttl":"3s"})"),
-      "unknown member \"ttl\"; known are key, value, bucket, expires_ms, path, policy, element");
+  EXPECT_EQ(refusal_of_json(R"({"key":"k","value":"v","ttl":"3s"})"),
+            "unknown member \"ttl\"; known are key, value, bucket, expires_ms, path, policy, "
+            "element, lasting");
   EXPECT_EQ(refusal_of_json(R"({"key":"k","value_base64":"a"})"),
             "value_base64: not base64: its length is 1, which is not a multiple of 4");
   EXPECT_EQ(refusal_of_json("{\"key\":\"\xff\",\"value\":\"v\"}"), "not JSON: wrong at byte 9");

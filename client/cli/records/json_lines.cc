@@ -308,8 +308,8 @@ absl::StatusOr<std::optional<client::Leaf>> parse_leaf(const Members& members) {
 }
 
 absl::StatusOr<JsonLine> parse_record(const Members& members) {
-  const std::vector<absl::string_view> known = {"key",  "value",  "bucket", "expires_ms",
-                                                "path", "policy", "element"};
+  const std::vector<absl::string_view> known = {"key",  "value",  "bucket",  "expires_ms",
+                                                "path", "policy", "element", "lasting"};
   absl::Status status = members.check_names(known);
   if (members.find("key") == nullptr)
     return absl::InvalidArgumentError(
@@ -324,7 +324,8 @@ absl::StatusOr<JsonLine> parse_record(const Members& members) {
   constexpr std::uint64_t kLatest = (std::uint64_t{1} << 48) - 1;
   status = first_error({take_text(members, "key", record.key),
                         take_text(members, "bucket", record.bucket),
-                        take_number(members, "expires_ms", kLatest, record.expires_ms)});
+                        take_number(members, "expires_ms", kLatest, record.expires_ms),
+                        take_flag(members, "lasting", record.lasting)});
   if (!status.ok()) return status;
   absl::StatusOr<std::optional<client::Leaf>> leaf = parse_leaf(members);
   if (!leaf.ok()) return leaf.status();
@@ -351,11 +352,11 @@ absl::StatusOr<JsonLine> parse_bucket(const Members& members) {
   constexpr std::uint64_t kLongest = std::uint64_t{1} << 48;
   absl::Status status = first_error(
       {members.check_names({"name", "policy", "ttl_ms", "n", "merge", "spread", "slots",
-                            "max_bytes", "eviction", "lasting_counters"}),
+                            "max_bytes", "eviction", "lasting_counters", "separator"}),
        take_text(members, "name", bucket.name), take_text(members, "policy", bucket.policy),
        take_text(members, "merge", bucket.merge), take_number(members, "ttl_ms", kLongest, ttl_ms),
        take_number(members, "n", 1000, bucket.n), take_flag(members, "spread", bucket.spread),
-       take_flag(members, "slots", bucket.slots),
+       take_text(members, "separator", bucket.separator), take_flag(members, "slots", bucket.slots),
        take_number(members, "max_bytes", kLargestSize, bucket.max_bytes),
        take_text(members, "eviction", bucket.eviction)});
   if (!status.ok()) return status;
@@ -488,6 +489,7 @@ std::string format_json_line(const Record& record, bool base64) {
   }
   if (has_value) members.push_back(member("value", record.value, base64));
   if (record.expires_ms != 0) members.push_back(absl::StrCat("\"expires_ms\":", record.expires_ms));
+  if (record.lasting) members.emplace_back("\"lasting\":true");
   return absl::StrCat("{", absl::StrJoin(members, ","), "}");
 }
 
@@ -501,6 +503,7 @@ std::string format_json_line(const client::Bucket& bucket) {
           : absl::StrCat(",\"lasting_counters\":", bucket.lasting_counters ? "true" : "false"),
       bucket.max_bytes == 0 ? "" : absl::StrCat(",\"max_bytes\":", bucket.max_bytes),
       bucket.eviction.empty() ? "" : "," + member("eviction", bucket.eviction, false),
+      bucket.separator.empty() ? "" : "," + member("separator", bucket.separator, false),
       bucket.merge.empty() ? "" : "," + member("merge", bucket.merge, false), "}");
 }
 

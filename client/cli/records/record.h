@@ -23,6 +23,7 @@ struct Record {
   std::string bucket{};                // empty: the one that the command names
   std::int64_t expires_ms = 0;         // since 1970-01-01 UTC; 0: never
   std::optional<client::Leaf> leaf{};  // of a set or map
+  bool lasting = false;                // It never expires, although its bucket has a TTL.
 
   friend bool operator==(const Record&, const Record&) = default;
 };

@@ -49,12 +49,17 @@ class Async {
   std::future<Result<WriteResult>> del(absl::string_view key, const WriteOptions& options = {});
   std::future<Result<WriteResult>> add(absl::string_view key, std::int64_t amount,
                                        const WriteOptions& options = {});
+  std::future<Result<WriteResult>> touch(absl::string_view key, const WriteOptions& options = {});
+  std::future<Result<WriteResult>> delete_if_exists(absl::string_view key,
+                                                    const WriteOptions& options = {});
 
   void get(absl::string_view key, const ReadOptions& options, GetDone done);
   void put(absl::string_view key, absl::string_view value, const WriteOptions& options,
            WriteDone done);
   void del(absl::string_view key, const WriteOptions& options, WriteDone done);
   void add(absl::string_view key, std::int64_t amount, const WriteOptions& options, WriteDone done);
+  void touch(absl::string_view key, const WriteOptions& options, WriteDone done);
+  void delete_if_exists(absl::string_view key, const WriteOptions& options, WriteDone done);
 
  private:
   class Impl;

@@ -109,6 +109,9 @@ class Cache {
   Result<Stored> put(const std::string& key, const std::string& value,
                      const std::vector<std::string>& tags = {});
   Result<Stored> del(const std::string& key);
+  // Renews the key's TTL in the store, as Client::touch() does; 0: the bucket's. False: it has no
+  // value there. If the key is still to be written back, the cache is flushed first.
+  Result<bool> touch(const std::string& key, std::chrono::milliseconds ttl = {});
 
   // From memory only: the next get reads it again. What is still to be written stays.
   void forget(const std::string& key);

@@ -99,6 +99,16 @@ class Client {
                           const WriteOptions& options = {});
   Result<WriteResult> del(absl::string_view key, const WriteOptions& options = {});
 
+  // The next two set WriteResult::absent if the key has no value. They take no token and no
+  // condition, and need disk format 4.
+  //
+  // Gives the key's value the TTL of `options`, or else its bucket's; for the policies lww and strict.
+  // It never overwrites a concurrent put or undoes a delete. It returns no token. Earlier tokens
+  // stay valid, except those of a strict key, which gets a new fence.
+  Result<WriteResult> touch(absl::string_view key, const WriteOptions& options = {});
+  // It is decided like a Condition. For sets and maps, use remove().
+  Result<WriteResult> delete_if_exists(absl::string_view key, const WriteOptions& options = {});
+
   // Adds to a counter, in a bucket of policy counter or strict; `options.token` is not used. Repeating one whose outcome is unknown may
   // count it twice.
   Result<WriteResult> add(absl::string_view key, std::int64_t amount,
@@ -108,9 +118,9 @@ class Client {
   Result<WriteResult> update(absl::string_view key, const Leaf& leaf, const LeafChange& change,
                              const WriteOptions& options = {});
   // Removes everything that a map holds at or below `path`; with an empty path, a whole set or map.
-  // It lists the leaves and then removes them, so it is not atomic, and the timeout is for each
-  // request. A failure midway has Outcome::kUnknown; call it again to remove the rest. Returns the
-  // last removal, or nothing if there was nothing to remove. It takes no token and no condition.
+  // It spares what is added after it began. It is not atomic, and the timeout is for each request.
+  // A failure midway has Outcome::kUnknown; call it again to remove the rest. Returns the last
+  // removal, or nothing if there was nothing to remove. It takes no token and no condition.
   Result<std::optional<WriteResult>> remove(absl::string_view key,
                                             const std::vector<std::string>& path,
                                             const WriteOptions& options = {});
@@ -119,6 +129,12 @@ class Client {
   Result<std::uint64_t> leaves(absl::string_view key, const std::vector<std::string>& path,
                                const ReadOptions& options,
                                const std::function<bool(LeafEntry&&)>& visit);
+  // Whether a set has an element, as in has("ada", {.element = "admin"}), or a map has a leaf.
+  Result<bool> has(absl::string_view key, const Leaf& leaf, const ReadOptions& options = {});
+  // Counts what leaves() would visit, without transferring it. The time is linear in the count, and
+  // the timeout is for each request.
+  Result<std::uint64_t> size(absl::string_view key, const std::vector<std::string>& path = {},
+                             const ReadOptions& options = {});
 
   // Makes a bucket. The same one may exist; one of that name with another definition is kAlreadyExists, or kAborted while that
   // is being made. `samples`: values to try its merge function on, up to kMaxSamples; one that breaks a law is kInvalidArgument
@@ -132,12 +148,24 @@ class Client {
   // Sets the size limit or the eviction policy of a Redis database (docs/redis.md).
   Result<Bucket> set_bucket_limit(const std::string& name, const BucketLimit& limit,
                                   std::chrono::milliseconds timeout = kDefaultTimeout);
-  // Removes a bucket's definition, and nothing else: delete its keys first. kNotFound: there is none.
+  // Changes the TTL for later writes; 0: none. Existing values keep their expiry. Needs disk format 4.
+  Result<Bucket> set_bucket_ttl(const std::string& name, std::chrono::milliseconds ttl,
+                                std::chrono::milliseconds timeout = kDefaultTimeout);
+  // Removes a bucket with its keys, and waits until its name is free; the timeout is for each request.
+  // If a node is absent it returns earlier, and the nodes finish by themselves. kNotFound: there is
+  // none. kUnimplemented: the node is too old. kFailedPrecondition: the disk format is below 4.
+  Result<BucketDrop> delete_bucket(const std::string& name,
+                                   std::chrono::milliseconds timeout = kDefaultTimeout);
+  // Deprecated: use delete_bucket(). Removes only the definition, so the keys return with the next
+  // bucket of that name. Until the name is free, a further call asks the nodes again. kNotFound: there is none.
   Result<BucketDrop> drop_bucket(const std::string& name,
                                  std::chrono::milliseconds timeout = kDefaultTimeout);
   // All of them, by name. At level ONE one node tells of those that it knows, which may lack the latest.
   Result<std::vector<Bucket>> buckets(std::chrono::milliseconds timeout = kDefaultTimeout,
                                       Level level = Level::kQuorum);
+  // The same, with the deletions that are under way.
+  Result<BucketList> list_buckets(std::chrono::milliseconds timeout = kDefaultTimeout,
+                                  Level level = Level::kQuorum);
 
   // Sends all operations in one request. ok(): one result per operation, in the same order. A
   // Failure means that the whole batch got no answer; with kUnknown any of its writes may have been
@@ -146,7 +174,7 @@ class Client {
   Result<std::vector<OperationResult>> batch(const std::vector<Operation>& operations,
                                              const BatchOptions& options = {});
 
-  // Calls `visit` with each key in ascending byte order until it returns false. When a node dies or
+  // Calls `visit` with each key in byte order, or in reverse, until it returns false. When a node dies or
   // the time of one request ends midway, the scan goes on after the last key that was visited, so
   // every key that was there throughout is visited exactly once. Returns how many were visited;
   // after a Failure those that were visited stay valid.

@@ -13,6 +13,8 @@
 //                  be repetitions: so an overloaded cluster is not kept down by those that try again.
 //                  If a node names a time to wait, as for a user's limit, the request is sent again after it, beside that share.
 //                  A broken stream counts as one repetition and one failure, however many operations it carried.
+// Slow links       An attempt that can be repeated gets half of the time that is left. A get whose answer has begun to arrive gets all
+//                  of it. So does a write or batch of more than 64 KiB, if its node answers a health check on another connection.
 // Circuit breaker  A node that fails so many times in a row gets no more requests for a while, unless the health service says earlier that
 //                  it is well; then a few are tried. If no node takes any, a request fails at once. That a node did not answer within less
 //                  than half a second counts only if it does not answer the health service either.

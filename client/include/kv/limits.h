@@ -32,6 +32,7 @@ absl::Status check_text(absl::string_view name, absl::string_view text);
 absl::Status check_write(absl::string_view key, absl::string_view value, absl::string_view token);
 absl::Status check_session(const Session* session);   // null: none
 absl::Status check_request_id(absl::string_view id);  // empty: none
+absl::Status check_operation(const Operation& operation);
 absl::Status check_batch(const std::vector<Operation>& operations);
 absl::Status check_scan(const ScanOptions& options);
 absl::Status check_watch(const WatchOptions& options);

@@ -140,9 +140,11 @@ struct WriteResult {
   std::string coordinator{};  // id of the replica that issued the dot
   std::uint64_t fence = 0;    // of a strict key: greater than that of each earlier write of it
   std::optional<std::int64_t> sum{};  // of an addition to a strict key: the number that it made
+  // Of touch() and delete_if_exists(): the key had no value, so nothing was written or is set above.
+  bool absent = false;
 };
 
-// None of it ever changes, except for the size limit.
+// None of it ever changes, except for the TTL and the size limit.
 struct Bucket {
   std::string name{};
   std::string policy{};  // what becomes of concurrent writes to a key: a name of docs/policies.md
@@ -160,8 +162,16 @@ struct Bucket {
   bool lasting_counters = false;
   // Of policy redis: its keys are divided by the hash slots of Redis Cluster. Excludes `spread`.
   bool slots = false;
+  // Keys that are equal up to their first separator form a key group, which is stored in one
+  // partition. 1 to 8 bytes; empty: none. Not for policy redis.
+  std::string separator{};
 
   friend bool operator==(const Bucket&, const Bucket&) = default;
+};
+
+struct BucketList {
+  std::vector<Bucket> buckets{};
+  std::vector<std::string> deleting{};  // The names of buckets whose deletion has not ended.
 };
 
 // What is not set stays as it is.
@@ -170,10 +180,12 @@ struct BucketLimit {
   std::optional<std::string> eviction{};  // noeviction, allkeys-lru, volatile-lru or volatile-ttl
 };
 
-// A bucket that is gone. Its name is free once every node has confirmed; until then, drop it again to ask them again.
+// A bucket that is gone. Its name is free once every node has confirmed.
 struct BucketDrop {
   bool name_is_free = false;
   std::string waiting{};  // why it is not, for a person
+  // Of delete_bucket(). It can be too low if the node that was asked has failed meanwhile.
+  std::uint64_t keys_deleted = 0;
 };
 
 // A sequence of requests, one after another, at any levels and at whatever nodes: a read sees what the session has written,
@@ -213,7 +225,8 @@ struct WriteOptions {
   std::string token{};
   Durability durability = Durability::kOs;
   Condition condition = Condition::kNone;  // not of an addition
-  // Of a put: how long the value is shown, by the clock of the node that coordinates it. 0: as the bucket says.
+  // How long the value is shown, by the clock of the node that coordinates it. 0: as the bucket says. Under the policies
+  // counter, max and min it needs a bucket with a TTL, and counts only if this write begins the key's window.
   std::chrono::milliseconds ttl{};
   // The same as a time since 1970-01-01 UTC; it goes before `ttl`. 0: none. If it has passed, the write is kOutOfRange and
   // changes nothing.
@@ -230,6 +243,8 @@ struct WriteOptions {
   // Of a put by an admin: the value is a sibling from a backup. Higher limits hold for the key's
   // siblings, and no merge function is called (docs/backup.md).
   bool restored = false;
+  // The bucket's TTL does not apply. Nodes before version 0.5.0 ignore it.
+  bool lasting = false;
 };
 
 // One piece of what a set or map holds.
@@ -262,7 +277,7 @@ struct LeafChange {
 
 // One operation of a batch. There is no atomicity across the operations of a batch.
 struct Operation {
-  enum class Kind { kGet, kPut, kDelete, kUpdate };
+  enum class Kind { kGet, kPut, kDelete, kUpdate, kTouch, kDeleteIfExists };
 
   Kind kind = Kind::kPut;
   std::string key{};
@@ -270,13 +285,14 @@ struct Operation {
   std::string token{};                     // of a put or a delete; as in WriteOptions
   Leaf leaf{};                             // of an update
   LeafChange change{};                     // of an update
-  std::chrono::milliseconds ttl{};         // of a put or an update; as in WriteOptions
+  std::chrono::milliseconds ttl{};         // of a put, update or touch; as in WriteOptions
   std::string request_id{};                // of all but a get; as in WriteOptions
   std::string bucket{};                    // empty: that of the batch
-  std::int64_t expires_ms = 0;             // of a put or an update; as in WriteOptions
+  std::int64_t expires_ms = 0;             // of a put, update or touch; as in WriteOptions
   bool first_attempt = false;              // with a request_id; as in WriteOptions
   Condition condition = Condition::kNone;  // of a put or a delete
   bool restored = false;                   // of a put; as in WriteOptions
+  bool lasting = false;                    // of a put or an update; as in WriteOptions
 };
 
 struct BatchOptions {
@@ -306,6 +322,10 @@ struct ScanOptions {
   // In a Redis database: also return what is stored although commands do not show it, such as
   // expired keys and hash fields. Set it to find what has to be deleted.
   bool include_expired = false;
+  // Visits the same range in descending order. Not with a snapshot, and not in a Redis database.
+  bool reverse = false;
+  // Used only if the range lies within one key group (Bucket::separator). It outlives the scan.
+  Session* session = nullptr;
 };
 
 // Each partition of a bucket as of one moment.

@@ -130,6 +130,25 @@ class Cache::Impl {
     return Stored::kNow;
   }
 
+  Result<bool> touch(const std::string& key, milliseconds ttl) {
+    const auto is_unwritten = [&] {
+      return write_back_.has_value() && write_back_->find(key).has_value();
+    };
+    if (is_unwritten() && flush(options_.timeout) > 0 && is_unwritten())
+      return Failure{
+          .code = absl::StatusCode::kUnavailable,
+          .message = absl::StrCat(
+              "\"", key,
+              "\" is not renewed, because its latest value is not stored yet; try again")};
+    const Result<WriteResult> touched = client_.touch(key, {.bucket = options_.bucket,
+                                                            .level = options_.level,
+                                                            .timeout = options_.timeout,
+                                                            .ttl = ttl});
+    if (!touched.ok()) return touched.failure();
+    if (touched->absent) forget(key);
+    return !touched->absent;
+  }
+
   void forget(const std::string& key) {
     const std::lock_guard lock(mutex_);
     lru_.remove(key);
@@ -353,6 +372,9 @@ Result<Cache::Stored> Cache::put(const std::string& key, const std::string& valu
 }
 Result<Cache::Stored> Cache::del(const std::string& key) {
   return impl_->put(key, std::nullopt, {});
+}
+Result<bool> Cache::touch(const std::string& key, milliseconds ttl) {
+  return impl_->touch(key, ttl);
 }
 void Cache::forget(const std::string& key) { impl_->forget(key); }
 void Cache::forget_tag(const std::string& tag) { impl_->forget_tag(tag); }

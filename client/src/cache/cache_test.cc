@@ -411,5 +411,20 @@ TEST_F(CacheTest, AKeyWithSeveralValuesIsRefused) {
   EXPECT_EQ(make({.watch = false})->get("k").failure().code, absl::StatusCode::kFailedPrecondition);
 }
 
+TEST_F(CacheTest, ATouchWritesBackFirstAndForgetsAValueThatIsGone) {
+  const auto cache =
+      make({.timeout = kPatience,
+            .watch = false,
+            .writing = Writing::kBack,
+            .write_every = kPatience,
+            .on_lost = [](const auto&, const auto&, const auto&) { ADD_FAILURE(); }});
+  ASSERT_TRUE(cache->put("k", "v").ok());
+  EXPECT_TRUE(cache->touch("k", milliseconds(7)).value());
+  EXPECT_EQ(node_.last_update().ttl_ms(), 7U);
+  node_.store().write("k", std::nullopt, "");
+  EXPECT_FALSE(cache->touch("k").value());
+  EXPECT_FALSE(cache->get("k")->value.has_value());
+}
+
 }  // namespace
 }  // namespace kv::client::cache_test

@@ -2,6 +2,8 @@
 
 #include <grpcpp/generic/generic_stub.h>
 
+#include <condition_variable>
+#include <mutex>
 #include <utility>
 
 #include "client/src/survey/survey.h"
@@ -96,6 +98,25 @@ absl::StatusOr<v1::LayoutResponse> ask_layout(Node& node, std::uint64_t known,
       }));
   if (!status.ok()) return status.status();
   return members_of(*status);
+}
+
+std::jthread cancel_if_silent(const Node& node, grpc::ClientContext& call,
+                              Clock::time_point until) {
+  return std::jthread([&node, &call, until](const std::stop_token& stop) {
+    std::mutex mutex;
+    std::unique_lock lock(mutex);
+    std::condition_variable_any().wait_for(lock, stop, (until - Clock::now()) / 2,
+                                           [] { return false; });
+    if (stop.stop_requested()) return;
+    const std::shared_ptr<Node::Stubs> connection = node.separate_connection();
+    grpc::ClientContext context;
+    connection->prepare(context, until);
+    context.set_wait_for_ready(true);  // A node that is shutting down still finishes its calls.
+    const std::stop_callback on_stop(stop, [&context] { context.TryCancel(); });
+    bool is_serving = false;
+    const grpc::Status status = check_health(connection->channel, context, is_serving);
+    if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) call.TryCancel();
+  });
 }
 
 }  // namespace kv::client

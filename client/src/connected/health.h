@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <memory>
+#include <thread>
 #include <vector>
 
 #include "client/src/node.h"
@@ -20,5 +21,9 @@ std::vector<bool> ask_health(const std::vector<std::shared_ptr<Node>>& nodes,
 // Fails with kUnavailable, unless the login is the reason.
 absl::StatusOr<v1::LayoutResponse> ask_layout(Node& node, std::uint64_t known,
                                               std::chrono::milliseconds timeout);
+
+// Tells a slow transfer from a frozen node. Halfway to `until` it sends a health check on another
+// connection, and cancels `call` if that gets no answer by then. Destroying the thread ends it at once.
+std::jthread cancel_if_silent(const Node& node, grpc::ClientContext& call, Clock::time_point until);
 
 }  // namespace kv::client

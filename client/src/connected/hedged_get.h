@@ -1,10 +1,12 @@
 // A get that is sent to a second node once the first is late; the first answer counts.
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <grpcpp/completion_queue.h>
 
 #include <chrono>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 
@@ -18,9 +20,11 @@ namespace kv::client {
 // Makes both attempts as unary calls.
 class HedgedGet {
  public:
-  // `queue` has no other use meanwhile, and nothing left in it afterwards.
-  HedgedGet(grpc::CompletionQueue& queue, const v1::GetRequest& request, Clock::time_point until)
-      : queue_(queue), request_(request), until_(until) {}
+  // `queue` has no other use meanwhile, and nothing left in it afterwards. An answer must begin to
+  // arrive by `until`, and may then take until `transfer_until`.
+  HedgedGet(grpc::CompletionQueue& queue, const v1::GetRequest& request, Clock::time_point until,
+            Clock::time_point transfer_until)
+      : queue_(queue), request_(request), until_(until), transfer_until_(transfer_until) {}
 
   struct Answer {
     Reply reply{};
@@ -35,11 +39,15 @@ class HedgedGet {
  private:
   struct Sent;
 
-  Sent* next();
+  // Takes events from the queue. False: the time has passed first.
+  bool await(absl::FunctionRef<bool()> condition, std::optional<Clock::time_point> until);
+  // The call whose answer counts, which may still be arriving. Null: none has come in time.
+  Sent* choose(std::list<Sent>& calls);
 
   grpc::CompletionQueue& queue_;
   const v1::GetRequest& request_;
   const Clock::time_point until_;
+  const Clock::time_point transfer_until_;
 };
 
 // Like HedgedGet::run(), for a first attempt that is on a stream. The hedge is a unary call, because

@@ -23,12 +23,15 @@ class Places {
 
   // By their names, the preferred first. Empty: not known.
   absl::Span<const std::size_t> of(absl::string_view bucket, absl::string_view key) const;
+  // The same for all keys with that prefix. Empty unless they are in one key group.
+  absl::Span<const std::size_t> of_prefix(absl::string_view bucket, absl::string_view prefix) const;
 
  private:
   struct Bucket {
     std::string prefix{};  // of what is hashed, before the key
     std::string suffix{};
     std::uint32_t n = 0;
+    std::string separator{};
   };
 
   std::uint64_t partitions_ = 0;

@@ -54,5 +54,21 @@ TEST(Places, WhatIsNotKnownIsNobodys) {
   EXPECT_THAT(Places().of("default", "k"), IsEmpty());
 }
 
+TEST(Places, AKeyGroupIsWhereItsFirstPartIs) {
+  v1::LayoutResponse grouped = layout();
+  v1::LayoutResponse::Bucket& events = *grouped.add_grouped_buckets();
+  events = grouped.buckets(0);
+  events.set_name("events");
+  events.set_separator("::");
+  const Places places(grouped, {10, 11, 12});
+  for (int i = 0; i < 20; ++i) {
+    const std::string group = "user:" + std::to_string(i);
+    EXPECT_EQ(places.of("events", group + "::a::b"), places.of("default", group));
+    EXPECT_EQ(places.of_prefix("events", group + "::"), places.of("default", group));
+    EXPECT_THAT(places.of_prefix("events", group), IsEmpty());
+  }
+  EXPECT_THAT(places.of_prefix("default", "a::"), IsEmpty());
+}
+
 }  // namespace
 }  // namespace kv::client::places_test

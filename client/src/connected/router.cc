@@ -105,7 +105,8 @@ Router::~Router() {
 std::optional<Route> Router::take(const Call& call, absl::Span<const std::size_t> tried) {
   const std::lock_guard lock(mutex_);
   const absl::Span<const std::size_t> holders =
-      places_->of(call.bucket.empty() ? "default" : call.bucket, call.key);
+      call.is_prefix ? places_->of_prefix(call.bucket, call.key)
+                     : places_->of(call.bucket.empty() ? "default" : call.bucket, call.key);
   const std::string_view sticky_to(call.sticky_to.data(), call.sticky_to.size());
   const Clock::time_point now = Clock::now();
   const std::optional<Fleet::Name> name =
@@ -177,6 +178,8 @@ std::optional<Failure> Router::run_attempts(const Call& call, Send send) {
     taken->stubs = *std::move(stubs);
     taken->sent = Clock::now();
     taken->until = course.attempt_until(taken->sent);
+    taken->transfer_until = course.deadline();
+    taken->is_large = call.is_large;
     const Reply reply = send(*taken);
     if (reply.status.ok()) {
       end(*taken, Fleet::End::kAnswered);
@@ -269,8 +272,7 @@ std::optional<Route> Router::take_for_hedge(const Call& call, const Route& first
 }
 
 Reply Router::send_exchange(const Call& call, Route& taken, Exchange& exchange) {
-  if (!exchange.request.has_get() || options_.hedges == 0)
-    return Cluster::send_exchange(call, taken, exchange);
+  if (!exchange.request.has_get()) return Cluster::send_exchange(call, taken, exchange);
   BlockingAttempt first(multiplexer(), taken, exchange);
   const Clock::time_point until = taken.until;
   std::unique_ptr<grpc::CompletionQueue> queue;
@@ -278,7 +280,7 @@ Reply Router::send_exchange(const Call& call, Route& taken, Exchange& exchange) 
   {
     const std::lock_guard lock(mutex_);
     hedges_.called();
-    if (const auto after = late_.after(); after.has_value())
+    if (const auto after = late_.after(); after.has_value() && options_.hedges > 0)
       late_at = std::min(until, taken.sent + *after);
     if (!first.is_streamed() && !queues_.empty()) {
       queue = std::move(queues_.back());
@@ -293,7 +295,7 @@ Reply Router::send_exchange(const Call& call, Route& taken, Exchange& exchange) 
   };
   const HedgedGet::Answer answer =
       first.is_streamed() ? hedge_streamed_get(first, exchange, late_at, second)
-                          : HedgedGet(*queue, exchange.request.get(), until)
+                          : HedgedGet(*queue, exchange.request.get(), until, taken.transfer_until)
                                 .run(taken.stubs, late_at, second, *exchange.result.mutable_get());
   if (answer.is_second) std::swap(taken, *other);
   if (other.has_value()) end(*other, Fleet::End::kOutrun);

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <stdexcept>
 
+#include "client/src/cluster.h"
 #include "client/testing/clients.h"
 #include "client/testing/fake_cluster.h"
 #include "client/testing/sockets.h"
@@ -358,6 +359,24 @@ TEST(Connect, StickyRequestsStayAtOneNode) {
   calls.reserve(3);
   for (std::size_t i = 0; i < 3; ++i) calls.push_back(cluster.node(i).calls("Get"));
   EXPECT_THAT(calls, ::testing::UnorderedElementsAre(0, 0, 10));
+}
+
+TEST(Connect, ALargePutLeavesANodeThatAnswersNoHealthCheck) {
+  const testing::SilentPort frozen;
+  const auto node =
+      std::make_shared<Node>(frozen.address(), Identity::make({}, {frozen.address()}).value());
+  const Route route{.node = node,
+                    .stubs = node->separate_connection(),
+                    .until = Clock::now() + milliseconds(100),
+                    .transfer_until = Clock::now() + kPatience,
+                    .is_large = true};
+  const Reply reply = call_unary(route, [](Node::Stubs& stubs, grpc::ClientContext& context) {
+    v1::WriteResponse response;
+    context.set_wait_for_ready(true);
+    return stubs.key_value->Put(&context, v1::PutRequest(), &response);
+  });
+  EXPECT_EQ(reply.status.error_code(), grpc::StatusCode::CANCELLED);
+  EXPECT_EQ(judge_reply(reply, RequestKind::kRepeatableWrite, "").next, Next::kNextEndpoint);
 }
 
 }  // namespace

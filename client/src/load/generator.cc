@@ -329,13 +329,16 @@ class LoadGenerator::Worker::Caller {
   }
 
   void send_scan() {
-    std::string first;
-    write_key(operations_[0].record, first);
-    const v1::ScanRequest request = scan_request({.bucket = shared_.options.bucket,
-                                                  .level = shared_.options.level,
-                                                  .start = first,
-                                                  .limit = operations_[0].length},
-                                                 "", 0);
+    ScanOptions scan{.bucket = shared_.options.bucket,
+                     .level = shared_.options.level,
+                     .limit = operations_[0].length};
+    if (shared_.workload.mix().is_grouped) {
+      scan.prefix = group_prefix(operations_[0].record);
+      scan.reverse = true;
+    } else {
+      write_key(operations_[0].record, scan.start);
+    }
+    const v1::ScanRequest request = scan_request(scan, "", 0);
     state_ = State::kScanning;
     scan_reader_ = stub_.AsyncScan(&new_context(), request, &worker_.queue_, &event_);
   }

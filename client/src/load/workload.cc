@@ -16,6 +16,7 @@ std::optional<Mix> mix_of(absl::string_view workload) {
       {"put", {.percent = {0, 100, 0, 0, 0}, .keys = Keys::kUniform}},
       {"get", {.percent = {100, 0, 0, 0, 0}, .keys = Keys::kUniform}},
       {"mixed", {.percent = {50, 50, 0, 0, 0}, .keys = Keys::kUniform}},
+      {"group", {.percent = {0, 0, 0, 100, 0}, .keys = Keys::kUniform, .is_grouped = true}},
       {"a", {.percent = {50, 50, 0, 0, 0}, .keys = Keys::kZipfian}},
       {"b", {.percent = {95, 5, 0, 0, 0}, .keys = Keys::kZipfian}},
       {"c", {.percent = {100, 0, 0, 0, 0}, .keys = Keys::kZipfian}},
@@ -28,6 +29,7 @@ std::optional<Mix> mix_of(absl::string_view workload) {
 
 Operation Workload::next(Random& random) {
   constexpr std::uint32_t kMaxScan = 100;
+  constexpr std::uint32_t kGroupScan = 10;
   int draw = std::uniform_int_distribution<int>(0, 99)(random);
   std::size_t kind = 0;
   while (draw >= mix_.percent[kind]) draw -= mix_.percent[kind++];
@@ -38,7 +40,9 @@ Operation Workload::next(Random& random) {
   }
   operation.record = keys_(random, records());
   if (operation.kind == Kind::kScan)
-    operation.length = std::uniform_int_distribution<std::uint32_t>(1, kMaxScan)(random);
+    operation.length = mix_.is_grouped
+                           ? kGroupScan
+                           : std::uniform_int_distribution<std::uint32_t>(1, kMaxScan)(random);
   return operation;
 }
 
@@ -46,6 +50,18 @@ void write_key(std::uint64_t record, std::string& key) {
   key.assign("user000000000000");
   for (std::size_t i = kKeyBytes; record > 0; record /= 10)
     key[--i] = static_cast<char>('0' + record % 10);
+}
+
+void write_grouped_key(std::uint64_t record, std::string& key) {
+  write_key(record, key);
+  key.insert(kKeyBytes - 2, kGroupSeparator);
+  key.erase(key.find('0'), 1);
+}
+
+std::string group_prefix(std::uint64_t record) {
+  std::string key;
+  write_grouped_key(record, key);
+  return key.substr(0, key.find(kGroupSeparator) + 1);
 }
 
 }  // namespace kv::client::load

@@ -24,11 +24,13 @@ absl::string_view name_of(Kind kind);
 struct Mix {
   std::array<int, kKinds> percent{};
   Keys keys = Keys::kUniform;
+  // The records are in key groups, and a scan reads the last ten of its record's group.
+  bool is_grouped = false;
 
   bool has(Kind kind) const { return percent[static_cast<std::size_t>(kind)] > 0; }
 };
 
-// put, get, mixed, and a to f as YCSB defines them. Nothing for another name.
+// put, get, mixed, group, and a to f as YCSB defines them. Nothing for another name.
 std::optional<Mix> mix_of(absl::string_view workload);
 
 struct Operation {
@@ -45,6 +47,8 @@ class Workload {
 
   Operation next(Random& random);
 
+  const Mix& mix() const { return mix_; }
+
   // How many there are, with those that were inserted.
   std::uint64_t records() const { return next_.load(std::memory_order_relaxed); }
 
@@ -57,5 +61,10 @@ class Workload {
 // "user" and twelve digits: keys sort as their numbers do.
 inline constexpr std::size_t kKeyBytes = 16;
 void write_key(std::uint64_t record, std::string& key);
+
+// Keys of the same length in groups of 100: "user000000012/34".
+inline constexpr char kGroupSeparator[] = "/";
+std::string group_prefix(std::uint64_t record);
+void write_grouped_key(std::uint64_t record, std::string& key);
 
 }  // namespace kv::client::load

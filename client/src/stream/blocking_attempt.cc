@@ -27,6 +27,11 @@ grpc::Status call_method(v1::KeyValue::Stub& stub, grpc::ClientContext& context,
   return stub.Delete(&context, removal, response);
 }
 
+// The node has the answer, though a unary call may have to fetch it.
+bool is_served(const Exchange& exchange) {
+  return exchange.reply.status.ok() || exchange.is_left_out();
+}
+
 }  // namespace
 
 struct BlockingAttempt::Signal {
@@ -45,7 +50,7 @@ BlockingAttempt::BlockingAttempt(Multiplexer* multiplexer, const Route& route, E
     {
       const std::lock_guard lock(signal->mutex);
       signal->is_complete = true;
-      if (signal->rival != nullptr && exchange.reply.status.ok()) signal->rival->TryCancel();
+      if (signal->rival != nullptr && is_served(exchange)) signal->rival->TryCancel();
     }
     signal->changed.notify_one();
   };
@@ -57,7 +62,9 @@ Reply BlockingAttempt::finish() {
     wait();
     if (!exchange_.is_left_out()) return exchange_.reply;
   }
-  return call_unary(route_, [this](Node::Stubs& stubs, grpc::ClientContext& context) {
+  Route route = route_;
+  route.is_large |= is_streamed();  // The answer did not fit on the stream.
+  return call_unary(route, [this](Node::Stubs& stubs, grpc::ClientContext& context) {
     return call_method(*stubs.key_value, context, exchange_);
   });
 }
@@ -75,7 +82,7 @@ bool BlockingAttempt::wait_until(Clock::time_point time) {
 void BlockingAttempt::cancel_on_success(const std::shared_ptr<grpc::ClientContext>& rival) {
   const std::lock_guard lock(signal_->mutex);
   signal_->rival = rival;
-  if (signal_->is_complete && exchange_.reply.status.ok()) rival->TryCancel();
+  if (signal_->is_complete && is_served(exchange_)) rival->TryCancel();
 }
 
 void BlockingAttempt::abandon() {

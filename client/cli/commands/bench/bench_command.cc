@@ -78,8 +78,8 @@ class Bench : public ClientCommand {
  public:
   void declare(Flags& flags) override {
     flags
-        .choice("WORKLOAD", workload_, names({"put", "get", "mixed", "a", "b", "c", "d", "e", "f"}),
-                "What to do")
+        .choice("WORKLOAD", workload_,
+                names({"put", "get", "mixed", "a", "b", "c", "d", "e", "f", "group"}), "What to do")
         .required();
     flags.number("--records", records_, 1, client::load::kMaxRecords,
                  "Records to work on [100000]");
@@ -121,7 +121,7 @@ class Bench : public ClientCommand {
     client::load::Workload workload(mix_, records_);
     const auto generator =
         LoadGenerator::create({.endpoints = measured_nodes(options, client),
-                               .bucket = bench_bucket(policy_),
+                               .bucket = bench_bucket(policy_, mix_.is_grouped),
                                .level = level_or(options, client::Level::kQuorum),
                                .durability = durability_,
                                .timeout = options.timeout,
@@ -148,7 +148,8 @@ class Bench : public ClientCommand {
                           .value_size = value_size_,
                           .level = level_or(options, client::Level::kQuorum),
                           .timeout = options.timeout,
-                          .policy = policy_});
+                          .policy = policy_,
+                          .is_grouped = mix_.is_grouped});
     const auto show = [&screen](const char* what, std::uint64_t done, std::uint64_t total) {
       if (!screen.wants_progress()) return;
       screen.progress(absl::StrCat(what, with_commas(done),
@@ -312,6 +313,7 @@ the last one is answered, and keeps to one of the endpoints. Without --level it
 measures quorum, whatever the cluster's default is.
 
   put, get, mixed   writes, reads, or half of each; keys are uniform
+  group             reverse scans of the last 10 records of a key group of 100
   a  50 % reads, 50 % updates        b  95 % reads, 5 % updates      c  reads
   d  95 % reads, 5 % inserts; the newest records are read most
   e  95 % scans of 1 to 100 records, 5 % inserts
@@ -322,7 +324,8 @@ The records are in a bucket of their own, kv_bench, and are removed at the end,
 also after Ctrl-C; a second Ctrl-C ends the command at once. With --keep they
 stay, and the next run with the same --records and --value-size starts faster.
 Run one kv bench at a time on a cluster. With --policy strict the bucket is
-kv_bench_strict, and each write is on the disks of a majority.
+kv_bench_strict, and each write is on the disks of a majority. The workload
+group appends _groups to the bucket's name.
 
 As in the client libraries, writes carry request ids, and the callers share a
 stream to each node that offers one. --unary --no-request-ids measures what a

@@ -68,12 +68,21 @@ class Sender {
 
 }  // namespace
 
+void DataSet::write_key(std::uint64_t record, std::string& key) const {
+  if (options_.is_grouped) return client::load::write_grouped_key(record, key);
+  client::load::write_key(record, key);
+}
+
 client::BatchOptions DataSet::batch_options() const {
   return {.bucket = bucket_, .level = options_.level, .timeout = options_.timeout};
 }
 
 std::optional<client::Failure> DataSet::prepare(const Progress& progress) {
-  auto made = client_.create_bucket({.name = bucket_, .policy = options_.policy}, options_.timeout);
+  auto made =
+      client_.create_bucket({.name = bucket_,
+                             .policy = options_.policy,
+                             .separator = options_.is_grouped ? client::load::kGroupSeparator : ""},
+                            options_.timeout);
   // Who is no admin can use the bucket that one has made.
   if (!made.ok() && made.failure().code != absl::StatusCode::kPermissionDenied)
     return made.failure();
@@ -119,7 +128,7 @@ std::optional<client::Failure> DataSet::store(const Progress& progress) {
   std::string value(options_.value_size, '\0');
   for (bool go_on = true; stored_ < options_.records && go_on;) {
     client::Operation put;
-    client::load::write_key(stored_++, put.key);
+    write_key(stored_++, put.key);
     for (char& byte : value) byte = static_cast<char>(random());
     put.value = value;
     go_on = sender.add(std::move(put)) && progress(stored_, options_.records);
@@ -149,7 +158,7 @@ std::optional<client::Failure> DataSet::remove(std::uint64_t first, std::uint64_
   bool go_on = true;
   for (std::uint64_t record = first; record < end && go_on; ++record) {
     client::Operation del{.kind = client::Operation::Kind::kDelete};
-    client::load::write_key(record, del.key);
+    write_key(record, del.key);
     go_on = sender.add(std::move(del)) && progress(record - first + 1, end - first);
   }
   return sender.finish();

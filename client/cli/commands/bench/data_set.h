@@ -11,8 +11,8 @@
 
 namespace kv::cli {
 
-inline std::string bench_bucket(const std::string& policy) {
-  return policy == "lww" ? "kv_bench" : "kv_bench_" + policy;
+inline std::string bench_bucket(const std::string& policy, bool is_grouped) {
+  return (policy == "lww" ? "kv_bench" : "kv_bench_" + policy) + (is_grouped ? "_groups" : "");
 }
 
 struct DataSetOptions {
@@ -21,6 +21,7 @@ struct DataSetOptions {
   client::Level level = client::Level::kQuorum;
   std::chrono::milliseconds timeout = client::kDefaultTimeout;
   std::string policy = "lww";
+  bool is_grouped = false;
 };
 
 class DataSet {
@@ -30,7 +31,9 @@ class DataSet {
 
   // `client` outlives this.
   DataSet(client::Client& client, const DataSetOptions& options)
-      : client_(client), options_(options), bucket_(bench_bucket(options.policy)) {}
+      : client_(client),
+        options_(options),
+        bucket_(bench_bucket(options.policy, options.is_grouped)) {}
 
   // Makes the bucket, and stores the records unless an earlier run has left the same ones. What else the bucket holds is
   // removed. Waits for a while until all replicas have them.
@@ -46,6 +49,7 @@ class DataSet {
                                         const Progress& progress);
   std::optional<client::Failure> store(const Progress& progress);
   void await_replicas(const Progress& progress);
+  void write_key(std::uint64_t record, std::string& key) const;
   client::BatchOptions batch_options() const;
 
   client::Client& client_;

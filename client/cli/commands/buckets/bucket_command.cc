@@ -1,17 +1,19 @@
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
-#include <absl/strings/str_format.h>
 #include <absl/strings/str_join.h>
-#include <absl/strings/str_replace.h>
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "client/cli/commands/buckets/bucket_drop.h"
+#include "client/cli/commands/buckets/bucket_help.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/io/input.h"
 #include "client/cli/commands/io/output.h"
 #include "client/cli/commands/keys/keys.h"
+#include "client/cli/text/duration.h"
 #include "client/cli/text/human.h"
 #include "kv/limits.h"
 #include "proto/shared/policies.h"
@@ -27,6 +29,7 @@ Json bucket_json(const client::Bucket& bucket) {
   json["ttl_ms"] = bucket.ttl.count();
   if (bucket.n > 0) json["n"] = bucket.n;
   if (bucket.spread) json["spread"] = true;
+  if (!bucket.separator.empty()) json["separator"] = bucket.separator;
   if (bucket.slots) json["slots"] = true;
   if (bucket.policy == "map" && bucket.ttl.count() > 0)
     json["lasting_counters"] = bucket.lasting_counters;
@@ -44,12 +47,15 @@ bool has_size_limit(const client::Bucket& bucket) {
   return bucket.max_bytes > 0 || !bucket.eviction.empty();
 }
 
-// The columns of a size limit appear only where there is one.
+// The columns of a size limit or a separator appear only where there is one.
 void print(const std::vector<client::Bucket>& buckets, const Options& options, Console& console) {
   const bool is_table = options.output == OutputFormat::kTable;
   const bool has_limits = std::any_of(buckets.begin(), buckets.end(), has_size_limit);
   std::vector<std::string> header{"NAME", "POLICY", "TTL"};
   if (has_limits) header.insert(header.end(), {"MAX SIZE", "EVICTION"});
+  const bool has_groups = std::any_of(buckets.begin(), buckets.end(),
+                                      [](const auto& each) { return !each.separator.empty(); });
+  if (has_groups) header.emplace_back("SEPARATOR");
   Table table(std::move(header));
   for (const client::Bucket& bucket : buckets) {
     std::vector<std::string> row{bucket.name, bucket.policy, ttl_of(bucket)};
@@ -61,6 +67,10 @@ void print(const std::vector<client::Bucket>& buckets, const Options& options, C
     } else if (is_table && has_limits) {
       row.insert(row.end(), {"-", "-"});
     }
+    if (!bucket.separator.empty())
+      row.push_back((is_table ? "" : "separator=") + shown(bucket.separator, false));
+    else if (is_table && has_groups)
+      row.emplace_back("(none)");
     if (options.output == OutputFormat::kJson)
       console.out << to_line(bucket_json(bucket));
     else if (is_table)
@@ -86,13 +96,26 @@ absl::Status read_samples(const std::string& path, Console& console,
 class BucketCommand : public ClientCommand {
  public:
   void declare(Flags& flags) override {
-    flags.choice("ACTION", action_, names({"create", "ls", "show", "drop", "limit"}), "What to do")
+    flags
+        .choice("ACTION", action_, names({"create", "ls", "show", "drop", "set", "limit"}),
+                "What to do")
         .required();
     flags.text("NAME", "", bucket_.name, "For all actions except ls");
     flags.choice("--policy", bucket_.policy, names(policies_that()),
                  "How concurrent writes are resolved; create needs it");
-    flags.duration("--ttl", bucket_.ttl,
-                   "For create: the TTL of values that are put without --ttl [none]");
+    ttl_given_ = flags.parsed(
+        "--ttl", "DURATION",
+        [this](const std::string& text) {
+          const absl::string_view word = absl::StripAsciiWhitespace(text);
+          if (absl::EqualsIgnoreCase(word, "none")) return absl::OkStatus();
+          const auto ttl = parse_duration(word);
+          if (ttl.ok()) bucket_.ttl = *ttl;
+          return ttl.status();
+        },
+        "For create and set: the TTL of values that are written without --ttl, or none");
+    separator_given_ = flags.text(
+        "--separator", "S", bucket_.separator,
+        "For create: keep keys with the same part before S in one partition; 1 to 8 bytes");
     flags.number(
         "--n", replicas_, 1, 7,
         "For create: replicas of each key, a number that the configuration lists [the cluster's]");
@@ -139,8 +162,13 @@ class BucketCommand : public ClientCommand {
       return absl::InvalidArgumentError(
           action_ == "limit" ? "bucket limit needs --max-size, --eviction or both"
                              : "--max-size and --eviction go with bucket limit only");
-    if (!create && bucket_.ttl.count() > 0)
-      return absl::InvalidArgumentError("--ttl goes with bucket create only");
+    if (action_ == "set" && !ttl_given_.given())
+      return absl::InvalidArgumentError("bucket set needs --ttl DURATION or --ttl none");
+    if (!create && action_ != "set" && bucket_.ttl.count() > 0)
+      return absl::InvalidArgumentError("--ttl goes with bucket create and bucket set only");
+    if (separator_given_.given() && (!create || bucket_.separator.empty()))
+      return absl::InvalidArgumentError(create ? "--separator is empty; it has 1 to 8 bytes"
+                                               : "--separator goes with bucket create only");
     if (!create && replicas_ > 0)
       return absl::InvalidArgumentError("--n goes with bucket create only");
     if (bucket_.spread && bucket_.policy != "redis")
@@ -168,26 +196,39 @@ class BucketCommand : public ClientCommand {
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     if (action_ == "create") return create(options, client, console);
     if (action_ == "drop") return drop_bucket(bucket_.name, is_sure_, options, client, console);
-    if (action_ == "limit") {
-      const auto set = client.set_bucket_limit(bucket_.name, limit_, options.timeout);
-      if (!set.ok()) return report(set.failure(), true, options.output, console);
-      print({*set}, options, console);
-      return finish_output(kOk, options.output, console);
-    }
-    auto buckets = known_buckets(options, client);
-    if (!buckets.ok()) return report(buckets.failure(), false, options.output, console);
-    if (action_ == "show")
-      std::erase_if(*buckets,
-                    [&](const client::Bucket& each) { return each.name != bucket_.name; });
-    if (buckets->empty()) {
-      console.err << absl::StrCat("kv: there is no bucket \"", bucket_.name, "\"\n");
-      return kNotFound;
-    }
-    print(*buckets, options, console);
+    if (action_ == "ls" || action_ == "show") return list(options, client, console);
+    const auto changed = action_ == "set"
+                             ? client.set_bucket_ttl(bucket_.name, bucket_.ttl, options.timeout)
+                             : client.set_bucket_limit(bucket_.name, limit_, options.timeout);
+    if (!changed.ok()) return report(changed.failure(), true, options.output, console);
+    print({*changed}, options, console);
     return finish_output(kOk, options.output, console);
   }
 
  private:
+  ExitCode list(const Options& options, client::Client& client, Console& console) const {
+    auto known = known_buckets(options, client);
+    if (!known.ok()) return report(known.failure(), false, options.output, console);
+    const auto is_wanted = [this](const std::string& name) {
+      return action_ == "ls" || name == bucket_.name;
+    };
+    // Scripts take each line of standard output for a bucket that they can use.
+    for (const std::string& name : known->deleting)
+      if (is_wanted(name))
+        console.err << (options.output == OutputFormat::kJson
+                            ? to_line({{"name", name}, {"deleting", true}})
+                            : absl::StrCat("kv: bucket \"", name,
+                                           "\" is being deleted, so its name is not free yet\n"));
+    std::erase_if(known->buckets,
+                  [&](const client::Bucket& each) { return !is_wanted(each.name); });
+    if (known->buckets.empty()) {
+      console.err << absl::StrCat("kv: there is no bucket \"", bucket_.name, "\"\n");
+      return kNotFound;
+    }
+    print(known->buckets, options, console);
+    return finish_output(kOk, options.output, console);
+  }
+
   ExitCode create(const Options& options, client::Client& client, Console& console) {
     std::vector<std::string> samples;
     const auto refused = [&](const absl::Status& status) {
@@ -244,90 +285,19 @@ class BucketCommand : public ClientCommand {
   client::Bucket bucket_;
   client::BucketLimit limit_;
   std::uint64_t replicas_ = 0;  // 0: as the cluster's
+  Flag ttl_given_;
+  Flag separator_given_;
   bool is_sure_ = false;
   std::string merge_file_;
   std::string samples_file_;  // "-": standard input
   std::string samples_from_;
 };
 
-// A policy a line, or several.
-std::string help_of_policies() {
-  std::string help;
-  for (const PolicyEntry& policy : kPolicies)
-    absl::StrAppend(&help, absl::StrFormat("  %-8s  ", std::string(policy.name)),
-                    absl::StrReplaceAll(std::string(policy.help), {{"\n", "\n            "}}),
-                    "\n");
-  return help;
-}
-
 }  // namespace
 
 CommandEntry bucket_command() {
-  constexpr const char* kHelp = R"help(
-A bucket's policy says how concurrent writes to one key are resolved. It never
-changes:
-
-)help";
-  constexpr const char* kMore = R"help(
-Creating a bucket needs a majority of all nodes. Creating the same bucket again
-succeeds; if one with that name and another policy exists, the command is
-rejected (8). Creation is also rejected (8) while another node is creating a
-different bucket with that name. If that node died halfway, create the same
-bucket that it was creating; this completes it.
-
-drop deletes all keys of the bucket, and then its definition. On a terminal it
-says how many keys there are, and asks first. Stop writing to the bucket before:
-a key that is written meanwhile may be left, and comes back with a bucket of the
-same name and policy. The name is free again once every node has confirmed. If a
-node is disconnected, drop says so; creating a bucket of that name is then
-rejected (5) until the node is back. All nodes must run a version that has this
-command.
-
---n N: how many nodes hold each key of the bucket. The cluster's configuration
-lists the possible numbers under replicas and bucket_replicas.
-
-A Redis database is in one partition, so any command may use any keys. For data
-larger than a machine, --slots divides it among all partitions by the hash slots
-of Redis Cluster. The keys of a transaction, a script or a command such as
-RENAME must then share a hash tag. --sharded (or --spread) also uses all
-partitions, but runs commands across them without isolation, and cluster clients
-cannot find a key's node. If the database exists, create without either flag
-accepts any layout.
-
-limit gives a Redis database (redis0 to redis15) a size, like maxmemory of
-Redis. When it is full, it deletes the least recently used keys (allkeys-lru),
-the least recently used of those with a TTL (volatile-lru), or those that expire
-first (volatile-ttl). With noeviction, the default, or with nothing left to
-delete, it rejects commands that add data. A flag that is not given changes
-nothing. ls and show print both after the TTL.
-
---merge FILE defines function merge(a, b), up to 16 KiB. It returns the result
-of two values that were put at the same time. A get shows all values merged. A
-put without a token is merged with the current value; a put with a token
-replaces what was read. The function can call: assert error ipairs pairs select
-tonumber tostring type; json.decode(text [, "object"]) json.encode json.array
-json.null; most of string (find looks for plain text), table and math. It may
-use 10 million instructions and 32 MiB. Values have up to 256 KiB. If the
-function raises an error for a value, putting that value is rejected (2).
-
-The function must be commutative, associative and idempotent. Creation tries it
-on sample values, and rejects it (2) with the values that show a violation. The
-samples are those of --samples FILE (a line each; - for standard input) and of
---samples-from BUCKET, variations of them, and texts, numbers and JSON documents
-of all kinds. JSON documents that mean the same count as the same value. Let the
-function raise an error for what is not a valid value. If it violates a law
-later, siblings are shown instead, and kv status reports it.
-
-Examples
-  kv bucket create carts --policy siblings
-  kv bucket ls
-  kv bucket drop carts
-  kv bucket limit redis0 --max-size 2gb --eviction allkeys-lru
-  kv --bucket carts put cart:1 apples
-  kv bucket create baskets --policy custom --merge client/examples/cart.lua
-)help";
-  return {"bucket", "Create, list and drop buckets", absl::StrCat(kHelp, help_of_policies(), kMore),
-          make_command<BucketCommand>};
+  return {"bucket", "Create, list, change and drop buckets", bucket_overview(),
+          make_command<BucketCommand>, bucket_actions()};
 }
 
 }  // namespace kv::cli

@@ -59,7 +59,7 @@ TEST_F(BucketCommand, SaysWhatItsArgumentsLack) {
             "kv: the bucket default is alway");
 }
 
-TEST_F(BucketCommand, DropDeletesTheKeysAndThenTheBucket) {
+TEST_F(BucketCommand, AtAnOlderNodeDropDeletesTheKeysAndThenTheBucket) {
   run({"bucket", "create", "carts", "--policy", "lww"});
   for (const std::string key : {"a", "b", "c"}) node_.store().write(key, "v", "");
   const CliResult dropped = run({"bucket", "drop", "carts"});

@@ -1,4 +1,4 @@
-// kv bucket drop: first the keys, then the definition.
+// kv bucket drop: the nodes delete the bucket. Before disk format 4, kv deletes the keys and then the definition.
 #pragma once
 
 #include <string>

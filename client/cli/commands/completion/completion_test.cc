@@ -43,10 +43,11 @@ class BashCompletion : public ::testing::Test {
 };
 
 TEST_F(BashCompletion, OffersCommands) {
-  EXPECT_EQ(offers("kv ''"),
-            "backup bench bucket cluster completion conflicts converged count del explain export "
-            "get help import incr lock login map migrate put restore scan set shell status top ttl "
-            "user wait watch whoami");
+  EXPECT_EQ(
+      offers("kv ''"),
+      "backup bench bucket cluster completion conflicts converged count del explain export "
+      "get help import incr lock login map migrate put restore scan set shell status top touch ttl "
+      "user wait watch whoami");
   EXPECT_EQ(offers("kv s"), "scan set shell status");
   EXPECT_EQ(offers("kv --level one p"), "put");
   EXPECT_EQ(offers("kv --level = one p"), "put");

@@ -30,9 +30,10 @@ class Exporter {
   }
 
   // `bucket`: of what is written from now on; empty: the lines do not name it.
-  void begin_bucket(const std::string& bucket, bool is_redis) {
+  void begin_bucket(const std::string& bucket, const client::Bucket& definition) {
     bucket_ = bucket;
-    is_redis_ = is_redis;
+    is_redis_ = definition.policy == "redis";
+    has_ttl_ = !is_redis_ && definition.ttl.count() > 0;
   }
   void end_bucket() { write(redis_keys_.take_last()); }
 
@@ -47,6 +48,8 @@ class Exporter {
                     .bucket = bucket_,
                     .expires_ms = entry.expires_ms.empty() ? 0 : entry.expires_ms[i],
                     .leaf = entry.leaf};
+      const bool is_counter_in_map = entry.leaf.has_value() && entry.leaf->policy == "counter";
+      record.lasting = has_ttl_ && record.expires_ms == 0 && !is_counter_in_map;
       write(is_redis_ ? redis_keys_.add(std::move(record)) : std::optional(std::move(record)));
     }
     // On a terminal the lines themselves show how it goes.
@@ -144,6 +147,7 @@ class Exporter {
   Progress progress_;
   std::string bucket_;
   bool is_redis_ = false;
+  bool has_ttl_ = false;
   RedisKeys redis_keys_;
   std::uint64_t pieces_ = 0;
   bool has_no_room_ = false;
@@ -216,7 +220,7 @@ class ExportScan {
     for (const client::Bucket& bucket : *buckets) exporter.write_line(bucket);
     for (const client::Bucket& bucket : *buckets) {
       const std::uint64_t before = exporter.records();
-      exporter.begin_bucket(bucket.name, bucket.policy == kRedis);
+      exporter.begin_bucket(bucket.name, bucket);
       auto failure = write_bucket(bucket.name, options, client, exporter);
       if (settings_.on_bucket) settings_.on_bucket(bucket.name, exporter.records() - before);
       if (!failure.has_value()) continue;
@@ -241,7 +245,7 @@ class ExportScan {
       const auto buckets = client.buckets(options.timeout, options.level);
       if (buckets.ok())
         for (const client::Bucket& bucket : *buckets)
-          if (bucket.name == options.bucket) exporter.begin_bucket("", bucket.policy == kRedis);
+          if (bucket.name == options.bucket) exporter.begin_bucket("", bucket);
     }
     return write_bucket(options.bucket, options, client, exporter);
   }
@@ -283,7 +287,6 @@ class ExportScan {
     return count.ok() ? std::nullopt : std::optional(count.failure());
   }
 
-  static constexpr const char* kRedis = "redis";
   const ExportSettings& settings_;
 };
 

@@ -156,7 +156,8 @@ are stored there, the others in --bucket. In a bucket of counters the values are
 added to what is there, and in a bucket of siblings they are added as siblings.
 A strict key that has a value keeps it, and its line is rejected. New fencing
 tokens are greater than all from before the backup, if an admin restores it.
-Values that have expired are not stored. Users are left to kv user restore.
+Values that have expired are not stored. A value without "expires_ms" gets its
+bucket's TTL, unless it is in a backup or has "lasting":true. Users are left to kv user restore.
 
 A snapshot of Redis or Valkey (dump.rdb) goes through the nodes' Redis port into
 the databases that it names, and replaces keys of the same name. Each key that

@@ -297,7 +297,8 @@ void Importer::answered(const std::vector<Sent>& sent,
       continue;
     }
     const client::Failure& failure = results[i].failure();
-    if (sent[i].expires && failure.code == absl::StatusCode::kOutOfRange) {
+    const bool is_overflow = failure.message.find("range of 64 bits") != std::string::npos;
+    if (sent[i].expires && failure.code == absl::StatusCode::kOutOfRange && !is_overflow) {
       log_.expired();
       continue;
     }

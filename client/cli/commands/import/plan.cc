@@ -80,6 +80,9 @@ absl::StatusOr<std::vector<PlannedWrite>> plan(Record record, const PlanContext&
     // For nodes of version 0.1.0, which know no other end.
     const std::int64_t left = std::max<std::int64_t>(1, record.expires_ms - context.now_ms);
     operation.ttl = std::chrono::milliseconds(left);
+  } else {
+    // The value may be older than its bucket's TTL.
+    operation.lasting = record.lasting || context.is_from_backup;
   }
   if (is_one_of(policy, {"set", "map", "counter"}) || record.leaf.has_value()) {
     operation.kind = Operation::Kind::kUpdate;

@@ -5,6 +5,8 @@
 #include <thread>
 #include <utility>
 
+#include "proto/shared/policies.h"
+
 namespace kv::cli {
 namespace {
 
@@ -59,6 +61,8 @@ std::optional<client::Failure> Targets::obstacle(const client::Bucket& wanted) {
   same.lasting_counters = wanted.lasting_counters;  // matters only to the lines of counters
   same.max_bytes = wanted.max_bytes;
   same.eviction = wanted.eviction;
+  same.separator = wanted.separator;
+  if (same.ttl != wanted.ttl && keeps_expiries(same)) same.ttl = wanted.ttl;
   if (same == wanted) return std::nullopt;
   return named(wanted.name, {.code = absl::StatusCode::kAlreadyExists,
                              .message = absl::StrCat(
@@ -66,6 +70,14 @@ std::optional<client::Failure> Targets::obstacle(const client::Bucket& wanted) {
                                  same.ttl.count(), " ms, and in the backup it has policy ",
                                  wanted.policy, ", ", wanted.ttl.count(), " ms",
                                  same.merge == wanted.merge ? "" : " and another merge function")});
+}
+
+// Older nodes give every value the bucket's TTL, and numbers expire only in a bucket that has one.
+bool Targets::keeps_expiries(const client::Bucket& target) {
+  constexpr std::uint32_t kLastingValuesFormat = 4;
+  if (target.ttl.count() == 0) return !policy_named(target.policy).takes_numbers;
+  const auto cluster = client_.cluster(options_.timeout);
+  return cluster.ok() && cluster->voted_format >= kLastingValuesFormat;
 }
 
 std::vector<client::Failure> Targets::make(const std::vector<client::Bucket>& wanted) {

@@ -22,8 +22,8 @@ class Targets {
       : options_(options), patience_(patience), client_(client) {}
 
   // Makes the buckets of a backup that are not there. If one of them cannot be made, or is there with another
-  // definition, nothing is made, and the failures say why. One with another number of replicas will do: its keys have the
-  // same values.
+  // definition, nothing is made, and the failures say why. One with another number of replicas, separator or TTL will do:
+  // its keys have the same values.
   std::vector<client::Failure> make(const std::vector<client::Bucket>& wanted);
 
   // Gives them the size limits of the backup. That comes after the records, or some of those could
@@ -44,6 +44,8 @@ class Targets {
   // Asks once which buckets there are, again and again for at most `patience`. Returns why that cannot be known.
   std::optional<client::Failure> load();
   std::optional<client::Failure> obstacle(const client::Bucket& wanted);
+  // Whether records keep their expiry in it, although the backup's bucket has another TTL.
+  bool keeps_expiries(const client::Bucket& target);
   bool may_have_keys(const std::string& bucket);
   bool could_evict(const client::Bucket& saved, const migrate::SizeGuard& imported);
 

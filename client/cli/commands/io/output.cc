@@ -227,6 +227,19 @@ ExitCode print_write(const Options& options, const std::string& key,
   return finish_output(kOk, options.output, console);
 }
 
+ExitCode print_absent(const Options& options, const std::string& key, ExitCode code,
+                      Console& console) {
+  if (options.output == OutputFormat::kJson) {
+    Json json;
+    add_bytes(json, "key", key, options.base64);
+    json["absent"] = true;
+    console.out << to_line(json);
+  } else {
+    console.err << "kv: " << shown(key, options.base64) << " has no value; nothing was changed\n";
+  }
+  return finish_output(code, options.output, console);
+}
+
 ExitCode report(const client::Failure& failure, bool is_write, OutputFormat output,
                 Console& console) {
   if (output == OutputFormat::kJson) {

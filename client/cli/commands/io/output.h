@@ -71,4 +71,8 @@ ExitCode report_usage(const absl::Status& status, OutputFormat output, Console& 
 // kUsage.
 ExitCode finish_output(ExitCode code, OutputFormat output, Console& console);
 
+// Says that a write has found no value to change. Returns `code`.
+ExitCode print_absent(const Options& options, const std::string& key, ExitCode code,
+                      Console& console);
+
 }  // namespace kv::cli

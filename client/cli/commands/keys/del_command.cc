@@ -48,6 +48,7 @@ class Del : public ClientCommand {
     flags.first_attempt(write_);
     flags.durability(write_.durability, "What the write survives: the process, or power loss [os]");
     flags.on("--if-current", if_current_, "Only if the key has not changed since --token was read");
+    flags.on("--if-exists", if_exists_, "Exit with code 8 if the key has no value");
     flags.base64("Keys are given as base64");
   }
 
@@ -67,6 +68,13 @@ class Del : public ClientCommand {
     if (!is_one && !write_.session_file.empty())
       return absl::InvalidArgumentError(
           "--session is for sequential requests; del takes it with one KEY only");
+    if (if_exists_ && !is_one)
+      return absl::InvalidArgumentError(
+          "--if-exists answers for one key; del takes it with one KEY only");
+    if (if_exists_ && (if_current_ || !write_.token.empty()))
+      return absl::InvalidArgumentError(
+          "--if-exists deletes whatever value the key has; give it without --token and "
+          "--if-current");
     if (if_current_ && write_.token.empty())
       return absl::InvalidArgumentError("--if-current needs --token");
     if (if_current_) write_.condition = client::Condition::kIfCurrent;
@@ -102,12 +110,31 @@ class Del : public ClientCommand {
         console.err << "kv: there is no " << key << pattern_advice(key, "del") << "\n";
     }
     const client::WriteOptions write = write_options(options, write_, session.session());
+    if (if_exists_)
+      return session.save(delete_existing(write, options, client, console), options, console);
     const auto result = client.del(key, write);
     const bool has_condition = !write_.token.empty();  // which sets and maps know nothing of
     if (!result.ok() && !has_condition && are_collections(result.failure(), options, client))
       return session.save(print_all({delete_collection(key, write, client)}, options, console),
                           options, console);
     return session.save(print_write(options, key, result, console), options, console);
+  }
+
+  ExitCode delete_existing(const client::WriteOptions& write, const Options& options,
+                           client::Client& client, Console& console) const {
+    const std::string& key = keys_.front();
+    auto result = client.delete_if_exists(key, write);
+    if (!result.ok() && result.failure().code == absl::StatusCode::kInvalidArgument) {
+      // Not in a Redis database, where remove() also finds keys that have expired.
+      const auto policy = policy_of(options.bucket, options, client);
+      if (policy.ok() && (*policy == "set" || *policy == "map")) {
+        const auto removed = client.remove(key, {}, write);
+        if (!removed.ok()) return report(removed.failure(), true, options.output, console);
+        result = removed->value_or(client::WriteResult{.absent = true});
+      }
+    }
+    if (result.ok() && result->absent) return print_absent(options, key, kCondition, console);
+    return print_write(options, key, result, console);
   }
 
   ExitCode delete_several(const Options& options, client::Client& client, Console& console) const {
@@ -154,6 +181,7 @@ class Del : public ClientCommand {
   WriteFlags write_;
   bool from_input_ = false;
   bool if_current_ = false;
+  bool if_exists_ = false;
   bool is_sure_ = false;
   Flag prefix_given_;
 };
@@ -164,7 +192,11 @@ CommandEntry del_command() {
   constexpr const char* kHelp = R"help(
 Deleting a key that has no value is a write like any other, and succeeds. With
 -o json: key, dot, token, acks, coordinator. Of a set or map, del removes
-everything that it holds.
+everything that it holds, and spares what is added after it began.
+
+--if-exists exits with code 8 if there was nothing to delete; with -o json it
+then prints key and "absent":true. Only in a strict bucket is it certain that no
+more than one of several concurrent deletes succeeds.
 
 --if-current rejects the delete (exit code 8) if the node that coordinates it
 holds a version that the token has not seen. Outside strict buckets, two writes
@@ -189,6 +221,7 @@ which ones they are before: kv scan --keys --prefix PREFIX
 Examples
   kv del user:1
   kv del user:1 user:2 user:3
+  kv del reset-code:4711 --if-exists
   kv del --prefix session:
   kv scan --keys --start a --end b | kv del -
   xargs -d '\n' kv del -- < keys

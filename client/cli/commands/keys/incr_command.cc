@@ -39,6 +39,8 @@ class Incr : public ClientCommand {
                                                     "\"", text, "\" is not a 64-bit integer"));
     };
     flags.parsed("BY", "", set_amount, "How much; may be negative [1]");
+    flags.duration("--ttl", write_.ttl,
+                   "The length of the window, if this addition begins one [the bucket's TTL]");
     flags.session(write_.session_file);
     flags.request_id(write_.request_id);
     flags.first_attempt(write_);
@@ -114,6 +116,10 @@ once each. If the outcome of an addition is unknown (exit code 6), retry it with
 the same --request-id: within 10 minutes and at any node it then counts once (kv
 put --help). Without a request id it may count twice.
 
+In a counter bucket with a TTL, a key's first addition begins its window, and
+later ones do not extend it. Afterwards the key counts from 0 again, so a rate
+limiter is one incr. A counter bucket without a TTL rejects --ttl.
+
 A delete sets the counter to 0. If another node adds to the counter at the same
 time, what that node had added before is kept.
 
@@ -126,6 +132,8 @@ Examples
   kv --bucket visits incr home -- -3
   kv --bucket visits incr home --request-id visit-8812
   kv --bucket visits get home
+  kv bucket create hits --policy counter --ttl 1m
+  kv --bucket hits incr ada
 )help";
   return {"incr", "Add to a counter", kHelp, make_command<Incr>};
 }

@@ -194,7 +194,8 @@ TEST_F(KeyCommands, WhoeverTypesAnotherNameIsToldWhatIsMeant) {
     return result.err.substr(0, result.err.find('\n'));
   };
   EXPECT_EQ(told({"set", "key", "value"}),
-            "kv: ACTION: \"key\" is not one of add|rm|ls; kv set is for sets. To store a value: kv "
+            "kv: ACTION: \"key\" is not one of add|rm|ls|has|size; kv set is for sets. To store a "
+            "value: kv "
             "put KEY VALUE");
   EXPECT_EQ(told({"delete", "key"}),
             "kv: there is no command \"delete\"; kv del KEY deletes a key");
@@ -247,7 +248,7 @@ TEST_F(KeyCommands, FlagsWithTwoNamesTakeBoth) {
 
 TEST_F(KeyCommands, HelpExplainsACommand) {
   EXPECT_EQ(run({"help", "put"}).out, run({"put", "--help"}).out);
-  EXPECT_EQ(run({"help", "bucket", "create"}).out, run({"bucket", "--help"}).out);
+  EXPECT_EQ(run({"help", "bucket", "create"}).out, run({"bucket", "create", "--help"}).out);
   EXPECT_EQ(run({"help"}).out, run({"--help"}).out);
   EXPECT_EQ(run({"help", "delete"}).err,
             "kv: there is no command \"delete\"; kv del KEY deletes a key\n");

@@ -38,14 +38,13 @@ absl::StatusOr<std::string> key_in(absl::string_view line, bool base64) {
 
 }  // namespace
 
-client::Result<std::vector<client::Bucket>> known_buckets(const Options& options,
-                                                          client::Client& client) {
+client::Result<client::BucketList> known_buckets(const Options& options, client::Client& client) {
   const auto deadline = std::chrono::steady_clock::now() + options.timeout;
-  auto all = client.buckets(options.timeout);
+  auto all = client.list_buckets(options.timeout);
   if (all.ok() || all.failure().code != absl::StatusCode::kUnavailable) return all;
   const auto left =
       std::chrono::floor<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-  auto near = client.buckets(left, client::Level::kLocal);
+  auto near = client.list_buckets(left, client::Level::kLocal);
   return near.ok() ? near : all;
 }
 
@@ -55,17 +54,25 @@ Holds holds(const client::Bucket& bucket) {
   return is_collection ? Holds::kCollections : Holds::kValues;
 }
 
-client::Result<Holds> holds(const std::string& bucket, const Options& options,
-                            client::Client& client) {
-  if (bucket.empty() || bucket == "default") return Holds::kValues;
+client::Result<std::string> policy_of(const std::string& bucket, const Options& options,
+                                      client::Client& client) {
+  if (bucket.empty() || bucket == "default") return std::string("lww");
   auto buckets = known_buckets(options, client);
   // A request at ONE must also work at a node that is cut off from all others.
   if (!buckets.ok() && buckets.failure().reached && options.level == client::Level::kOne)
-    buckets = client.buckets(options.timeout, client::Level::kOne);
+    buckets = client.list_buckets(options.timeout, client::Level::kOne);
   if (!buckets.ok()) return buckets.failure();
-  for (const client::Bucket& each : *buckets)
-    if (each.name == bucket) return holds(each);
-  return Holds::kValues;  // the request for its keys says that there is none
+  for (const client::Bucket& each : buckets->buckets)
+    if (each.name == bucket) return each.policy;
+  return std::string();
+}
+
+// Of a missing bucket, the request for its keys says that there is none.
+client::Result<Holds> holds(const std::string& bucket, const Options& options,
+                            client::Client& client) {
+  const auto policy = policy_of(bucket, options, client);
+  if (!policy.ok()) return policy.failure();
+  return holds(client::Bucket{.policy = *policy});
 }
 
 client::Result<std::uint64_t> visit_keys(client::ScanOptions range, Holds holds,

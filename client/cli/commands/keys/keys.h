@@ -16,8 +16,11 @@
 namespace kv::cli {
 
 // At QUORUM, or as the node's region knows them while that is cut off.
-client::Result<std::vector<client::Bucket>> known_buckets(const Options& options,
-                                                          client::Client& client);
+client::Result<client::BucketList> known_buckets(const Options& options, client::Client& client);
+
+// Empty: there is no such bucket.
+client::Result<std::string> policy_of(const std::string& bucket, const Options& options,
+                                      client::Client& client);
 
 // What a bucket stores under a key: one value, or a set or map, of which each piece is an entry of a scan.
 enum class Holds { kValues, kCollections };
@@ -25,7 +28,7 @@ Holds holds(const client::Bucket& bucket);
 client::Result<Holds> holds(const std::string& bucket, const Options& options,
                             client::Client& client);
 
-// Calls `visit` with each key in `range`, in ascending order and once, until it returns false. Returns how many were visited.
+// Calls `visit` with each key in `range`, in its order and once, until it returns false. Returns how many were visited.
 client::Result<std::uint64_t> visit_keys(client::ScanOptions range, Holds holds,
                                          client::Client& client,
                                          const std::function<bool(const std::string& key)>& visit);

@@ -11,7 +11,7 @@ class Set : public ClientCommand {
  public:
   void declare(Flags& flags) override {
     flags
-        .choice("ACTION", action_, names({"add", "rm", "ls"}), "What to do",
+        .choice("ACTION", action_, names({"add", "rm", "ls", "has", "size"}), "What to do",
                 "kv set is for sets. To store a value: kv put KEY VALUE")
         .required();
     flags.key(key_);
@@ -23,21 +23,25 @@ class Set : public ClientCommand {
   }
 
   absl::Status check(const Options&) override {
-    if (request_id_given_.given() && action_ == "ls")
+    if (request_id_given_.given() && action_ != "add" && action_ != "rm")
       return absl::InvalidArgumentError("--request-id is for writes; a read needs none");
     if (action_ == "add" && elements_.empty())
       return absl::InvalidArgumentError("set add takes at least one ELEM");
     if (std::find(elements_.begin(), elements_.end(), "") != elements_.end())
       return absl::InvalidArgumentError(
           "an element of a set cannot be empty; it has 1 byte to 4 KiB");
-    if (action_ == "ls" && !elements_.empty())
-      return absl::InvalidArgumentError("set ls takes no ELEM");
+    if ((action_ == "ls" || action_ == "size") && !elements_.empty())
+      return absl::InvalidArgumentError("set " + action_ + " takes no ELEM");
+    if (action_ == "has" && elements_.size() != 1)
+      return absl::InvalidArgumentError("set has takes one ELEM");
     if (action_ != "add" && write_.ttl.count() > 0)
       return absl::InvalidArgumentError("--ttl goes with set add only");
     return absl::OkStatus();
   }
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
+    if (action_ == "has") return has(options, client, console);
+    if (action_ == "size") return size(options, client, console);
     Leaves leaves(key_, options, client, console);
     if (action_ == "ls") return list(options, leaves, console);
     if (elements_.empty()) return leaves.remove_all({}, write_);
@@ -50,6 +54,35 @@ class Set : public ClientCommand {
   }
 
  private:
+  ExitCode has(const Options& options, client::Client& client, Console& console) const {
+    const auto present = client.has(key_, {.element = elements_.front()}, read_options(options));
+    if (!present.ok()) return report(present.failure(), false, options.output, console);
+    if (options.output == OutputFormat::kJson) {
+      Json json;
+      add_bytes(json, "key", key_, options.base64);
+      add_bytes(json, "element", elements_.front(), options.base64);
+      json["present"] = *present;
+      console.out << to_line(json);
+    } else {
+      console.out << (*present ? "true\n" : "false\n");
+    }
+    return finish_output(*present ? kOk : kNotFound, options.output, console);
+  }
+
+  ExitCode size(const Options& options, client::Client& client, Console& console) const {
+    const auto count = client.size(key_, {}, read_options(options));
+    if (!count.ok()) return report(count.failure(), false, options.output, console);
+    if (options.output == OutputFormat::kJson) {
+      Json json;
+      add_bytes(json, "key", key_, options.base64);
+      json["size"] = *count;
+      console.out << to_line(json);
+    } else {
+      console.out << *count << "\n";
+    }
+    return finish_output(kOk, options.output, console);
+  }
+
   ExitCode list(const Options& options, Leaves& leaves, Console& console) const {
     std::vector<client::LeafEntry> found;
     if (const ExitCode code = leaves.read({}, found); code != kOk) return code;
@@ -86,15 +119,22 @@ element stays, because the one that removed it had not seen the addition.
 
 ls prints an element a line, with \t \n \r \\ and \xNN for bytes that would
 break one; with -o json: key, elements. Exit code 1: the set is empty. rm
-without ELEM removes all elements that it finds.
+without ELEM removes all elements that it finds, and names each. For a large set,
+kv del KEY is faster.
+
+has prints true, or false with exit code 1; with -o json: key, element, present.
+size prints the number of elements, 0 for an empty set; with -o json: key, size.
+The node counts them, in time linear in their number.
 
 Examples
   kv bucket create carts --policy set
   kv --bucket carts set add ada apples pears
   kv --bucket carts set rm ada pears
   kv --bucket carts set ls ada
+  kv --bucket carts set has ada apples
+  kv --bucket carts set size ada
 )help";
-  return {"set", "Add, remove and list the elements of a set", kHelp, make_command<Set>};
+  return {"set", "Change, look up and count the elements of a set", kHelp, make_command<Set>};
 }
 
 }  // namespace kv::cli

@@ -72,7 +72,8 @@ has no value. The time that is left is measured with the clock of this machine.
 With -o json: key, ttl_ms, expires_ms (since 1970-01-01 UTC); both are null if
 the value does not expire.
 
-A value gets its TTL when it is put. To change it, put the value again.
+A value gets its TTL when it is put, and kv touch renews it. Under the policies
+counter, max and min, this is the time until the key's window ends.
 
 Examples
   kv put session:9f2 Ada --ttl 30m
