@@ -1,4 +1,4 @@
-# The parts grpc and ycsb of scripts/bench, which measure what the client libraries get. grpc_table.jq renders their results.
+# The parts grpc, ycsb and groups of scripts/bench, which measure what the client libraries get. grpc_table.jq renders their results.
 # Sourced after lib.sh and measure.sh.
 # shellcheck shell=bash disable=SC2154
 
@@ -69,11 +69,26 @@ grpc_round() {
   compare_protocols quorum
 }
 
+# Scans of ten keys of a key group beside unary gets. Neither should depend on the number of partitions.
+groups_round() {
+  local partitions level
+  for partitions in 64 1024; do
+    bench_cluster_settings="partitions = $partitions" cluster_with_records
+    kv_bench group 0.2 --records "$keys" >/dev/null
+    settle 2>/dev/null
+    for level in one quorum; do
+      loaded get "Dunlin/$level/$partitions" "$level" --records "$keys" --unary
+      loaded group "Dunlin/$level/$partitions" "$level" --records "$keys"
+    done
+    stop_cluster 3
+  done
+}
+
 # One cluster serves all rounds.
 ycsb_round() {
   local workload level
   if ((round == 1)); then cluster_with_records; fi
-  for workload in c b a; do
+  for workload in c b a e; do
     for level in one quorum all; do loaded "$workload" "Dunlin/$level/stream" "$level" --records "$keys"; done
   done
   if ((round < rounds)); then settle 2>/dev/null; else stop_cluster 3; fi

@@ -8,14 +8,14 @@ opening_mark() { printf '<!-- scripts/bench %s --page writes what follows -->' "
 
 # The parts whose results appear on a page.
 # shellcheck disable=SC2034  # read by the scripts that source this file
-readonly published_parts=(ycsb grpc redis cache large speed strict failover backup repair rebuild catch-up nodes threads growth layout size at-rest set tls logins waiters counts regions)
+readonly published_parts=(ycsb groups grpc redis cache large speed strict failover backup repair rebuild catch-up nodes threads growth layout size at-rest set tls logins waiters counts regions)
 
 # pages_of PART: prints the pages that show its results, if any do.
 pages_of() {
   case $1 in
     speed) echo docs/figures.md bench/README.md README.md ;;
     strict) echo docs/figures.md bench/README.md ;;
-    tls | logins | waiters | counts | repair | catch-up | nodes | threads | layout | set) echo bench/README.md ;;
+    tls | logins | waiters | counts | repair | catch-up | nodes | threads | layout | set | groups) echo bench/README.md ;;
     ycsb | grpc | redis | cache | large | regions | failover | backup | rebuild | growth | size | at-rest) echo docs/figures.md ;;
   esac
 }
