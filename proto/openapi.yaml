@@ -102,9 +102,29 @@ paths:
         "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "5XX": { $ref: "#/components/responses/Unavailable" }
+    patch:
+      operationId: setBucketTtl
+      summary: Change a bucket's TTL for later writes
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/BucketChange" } } }
+      responses:
+        "200":
+          description: The changed bucket.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Bucket" } } }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "5XX": { $ref: "#/components/responses/Unavailable" }
     delete:
       operationId: dropBucket
-      summary: Drop an empty bucket
+      summary: Drop an empty bucket, or delete one with its keys
+      parameters:
+        - $ref: "#/components/parameters/delete_keys"
+        - $ref: "#/components/parameters/deletion"
       responses:
         "200":
           description: The bucket is dropped.
@@ -121,24 +141,30 @@ paths:
     get:
       operationId: scan
       summary: Read a page of keys with their values, in byte order
+      description: It takes a session only if the range lies within one key group.
       parameters:
         - $ref: "#/components/parameters/bucket"
         - $ref: "#/components/parameters/prefix"
         - $ref: "#/components/parameters/start"
         - $ref: "#/components/parameters/end"
+        - $ref: "#/components/parameters/reverse"
         - $ref: "#/components/parameters/key_encoding"
         - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/cursor"
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/timeout_ms"
+        - $ref: "#/components/parameters/Dunlin-Session"
       responses:
         "200":
           description: A page.
+          headers:
+            Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
           content: { application/json: { schema: { $ref: "#/components/schemas/ScanPage" } } }
         "400": { $ref: "#/components/responses/BadRequest" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Forbidden" }
         "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "5XX": { $ref: "#/components/responses/Unavailable" }
 
@@ -211,8 +237,9 @@ paths:
         "5XX": { $ref: "#/components/responses/Unavailable" }
     delete:
       operationId: deleteKey
-      summary: Delete a key or counter, whether or not it has a value
+      summary: Delete a key or counter
       parameters:
+        - $ref: "#/components/parameters/if_exists"
         - $ref: "#/components/parameters/durability"
         - $ref: "#/components/parameters/first_attempt"
         - $ref: "#/components/parameters/Idempotency-Key"
@@ -227,6 +254,36 @@ paths:
         "404": { $ref: "#/components/responses/NotFound" }
         "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/ConditionFailed" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "5XX": { $ref: "#/components/responses/Unavailable" }
+
+  /v1/buckets/{bucket}/ttls/{key}:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/key_encoding"
+      - $ref: "#/components/parameters/level"
+      - $ref: "#/components/parameters/timeout_ms"
+    put:
+      operationId: touchKey
+      summary: Renew the TTL of a value in an lww or strict bucket
+      description: >-
+        If the key has no value, the status is 404. The answer has no ETag. Earlier ETags no longer give 304.
+        They stay valid for If-Match in an lww bucket, but not in a strict one.
+      parameters:
+        - $ref: "#/components/parameters/durability"
+        - $ref: "#/components/parameters/ttl_ms"
+        - $ref: "#/components/parameters/expires_ms"
+        - $ref: "#/components/parameters/first_attempt"
+        - $ref: "#/components/parameters/Idempotency-Key"
+        - $ref: "#/components/parameters/Dunlin-Session"
+      responses:
+        "200": { $ref: "#/components/responses/Written" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "5XX": { $ref: "#/components/responses/Unavailable" }
 
@@ -247,6 +304,7 @@ paths:
           description: The number; 0 if there is none.
           headers:
             Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
+            Dunlin-Expires-Ms: { $ref: "#/components/headers/Dunlin-Expires-Ms" }
           content: { application/json: { schema: { $ref: "#/components/schemas/Counter" } } }
         "400": { $ref: "#/components/responses/BadRequest" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -288,8 +346,9 @@ paths:
       - $ref: "#/components/parameters/timeout_ms"
     get:
       operationId: getSet
-      summary: Read a page of a set
+      summary: Read a page of a set, or look for one element
       parameters:
+        - $ref: "#/components/parameters/element"
         - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/cursor"
         - $ref: "#/components/parameters/Dunlin-Session"
@@ -333,7 +392,7 @@ paths:
     delete:
       operationId: clearSet
       summary: Remove all elements
-      description: The changes are not atomic. Each counts against the rate limit.
+      description: It is not atomic, and spares elements that are added after it began.
       parameters:
         - $ref: "#/components/parameters/durability"
         - $ref: "#/components/parameters/Dunlin-Session"
@@ -406,7 +465,7 @@ paths:
     delete:
       operationId: clearMap
       summary: Remove all fields, or those at and below a path
-      description: The changes are not atomic. Each counts against the rate limit.
+      description: It is not atomic. It spares what is added after it began, except increments of a counter that it removes.
       parameters:
         - $ref: "#/components/parameters/path"
         - $ref: "#/components/parameters/durability"
@@ -417,6 +476,34 @@ paths:
           headers:
             Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
           content: { application/json: { schema: { $ref: "#/components/schemas/Removed" } } }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "5XX": { $ref: "#/components/responses/Unavailable" }
+
+  /v1/buckets/{bucket}/sizes/{key}:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/key_encoding"
+      - $ref: "#/components/parameters/level"
+      - $ref: "#/components/parameters/timeout_ms"
+    get:
+      operationId: getSize
+      summary: Count the elements of a set, or the entries of a map
+      description: It takes time linear in their number.
+      parameters:
+        - $ref: "#/components/parameters/path"
+        - $ref: "#/components/parameters/Dunlin-Session"
+      responses:
+        "200":
+          description: The number; 0 if there are none.
+          headers:
+            Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
+          content: { application/json: { schema: { $ref: "#/components/schemas/Size" } } }
         "400": { $ref: "#/components/responses/BadRequest" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Forbidden" }
@@ -471,7 +558,7 @@ components:
     key_encoding:
       name: key_encoding
       in: query
-      description: With base64, the key, prefix, start, end and path in the URL are base64 or base64url.
+      description: With base64, the key, prefix, start, end, path and element in the URL are base64 or base64url.
       schema: { type: string, enum: [percent, base64] }
     level:
       name: level
@@ -491,7 +578,9 @@ components:
     ttl_ms:
       name: ttl_ms
       in: query
-      description: How long the value lives. The default is the bucket's TTL.
+      description: >-
+        How long the value lives. The default is the bucket's TTL. Under the policies counter, max and min it needs a bucket
+        with a TTL, and counts only if the key has no value.
       schema: { type: integer, format: int64, minimum: 1 }
     expires_ms:
       name: expires_ms
@@ -511,7 +600,7 @@ components:
     start:
       name: start
       in: query
-      description: The first key, inclusive.
+      description: The start of the range, inclusive.
       schema: { type: string }
     end:
       name: end
@@ -533,6 +622,33 @@ components:
       in: query
       description: Only what is at or below these fields, the outermost first.
       schema: { type: array, items: { type: string } }
+    reverse:
+      name: reverse
+      in: query
+      description: Returns the same range in descending order. Send it for every page. Not in a Redis database.
+      schema: { type: boolean }
+    element:
+      name: element
+      in: query
+      description: Only this element, so the page is empty if the set lacks it. Not together with limit or cursor.
+      schema: { type: string }
+    if_exists:
+      name: if_exists
+      in: query
+      description: >-
+        Answers 404 if the key has no value. Not together with If-Match or Dunlin-Token, and not in a Redis database.
+        Outside strict buckets, two deletes can both succeed while a node fails or the network is partitioned.
+      schema: { type: boolean }
+    delete_keys:
+      name: delete_keys
+      in: query
+      description: Also deletes the keys. Without it, a bucket that has keys gets 409.
+      schema: { type: boolean }
+    deletion:
+      name: deletion
+      in: query
+      description: From an earlier answer. With delete_keys, only waits for that deletion, and spares a new bucket of the same name.
+      schema: { type: string }
     watched_key:
       name: key
       in: query
@@ -622,7 +738,7 @@ components:
         Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
       content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
     Conflict:
-      description: The state of the key, bucket or session does not allow it.
+      description: The state of the key, bucket or session, or the disk format of the cluster, does not allow it.
       content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
     TooOld:
       description: The id is too old. Start a new watch, then read the keys.
@@ -691,6 +807,11 @@ components:
       properties:
         outcome: { type: string, enum: [applied] }
         removed: { type: integer, format: int64 }
+    Size:
+      type: object
+      required: [size]
+      properties:
+        size: { type: integer, format: int64 }
     Value:
       type: object
       required: [value]
@@ -787,6 +908,12 @@ components:
         lasting_counters: { type: boolean, description: "A map with a TTL takes counter fields, which never expire." }
         sharded: { type: boolean, description: "Of the policy redis: a hash divides the keys among all partitions." }
         slots: { type: boolean, description: "Of the policy redis: the hash slots of Redis Cluster divide the keys. Excludes sharded." }
+        separator: { type: string, description: "1 to 8 bytes. Keys that are equal up to their first separator form a key group." }
+    BucketChange:
+      type: object
+      required: [ttl_ms]
+      properties:
+        ttl_ms: { type: integer, format: int64, description: "0 removes the TTL, except under the policies counter, max and min." }
     Bucket:
       type: object
       required: [name, policy]
@@ -799,17 +926,24 @@ components:
         lasting_counters: { type: boolean }
         sharded: { type: boolean }
         slots: { type: boolean }
+        separator: { type: string }
     Buckets:
       type: object
       required: [buckets]
       properties:
         buckets: { type: array, items: { $ref: "#/components/schemas/Bucket" } }
+        deleting: { type: array, items: { type: string }, description: "The buckets whose deletion has not ended." }
     Dropped:
       type: object
+      description: The optional fields come only with delete_keys. The nodes finish a deletion by themselves.
       required: [outcome, name_is_free]
       properties:
         outcome: { type: string, enum: [applied] }
         name_is_free: { type: boolean, description: "Every node has confirmed." }
+        in_progress: { type: boolean, description: "The deadline came first. To wait longer, repeat the request with deletion." }
+        deletion: { type: string }
+        waiting: { type: string, description: "Why the name is not free yet." }
+        keys_deleted: { type: integer, format: int64, description: "So far, by the node that answers." }
     Route:
       type: object
       required: [method, path, query, headers]

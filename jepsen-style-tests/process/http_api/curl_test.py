@@ -23,8 +23,10 @@ from manuals.pages_test import PRELUDE, with_check
 BYTES = bytes(range(256))
 BINARY = {"base64": base64.b64encode(BYTES).decode()}
 MOST = str(2**63 - 1)
+DAY_MS = 86_400_000
 BODIES = {
     "createBucket": {"policy": "lww"},
+    "setBucketTtl": {"ttl_ms": 1000},
     "putKey": "v",
     "addToCounter": {"add": 1},
     "changeSet": {"add": ["a"]},
@@ -53,6 +55,9 @@ class Data(unittest.TestCase):
         while "cursor" in page:
             page = self.ask("GET", f"{target}&cursor={page['cursor']}", at="n2").json
             yield page[field]
+
+    def expiry(self, target: str) -> int:
+        return int(self.ask("GET", target).headers.get("Dunlin-Expires-Ms", 0))
 
     def test_the_file_has_the_routes_and_parameters_of_the_server(self):
         names = lambda operation, place: {each["name"].lower() for each in operation["parameters"] if each["in"] == place}
@@ -162,6 +167,47 @@ class Data(unittest.TestCase):
             self.ask("PUT", key, "v", {"If-Match": etag}, status=412)
         self.ask("POST", "set/sets/ttl?expires_ms=1", {"add": ["a"]}, status=409)
 
+    def test_a_touch_renews_a_value_and_creates_none(self) -> None:
+        end = int(time.time() * 1000) + 2 * DAY_MS
+        for bucket, if_match in (("default", 200), ("strict", 412)):
+            key, ttl = f"{bucket}/keys/touched", f"{bucket}/ttls/touched"
+            etag = self.ask("PUT", f"{key}?ttl_ms={DAY_MS}", "v").headers["ETag"]
+            touched = self.ask("PUT", f"{ttl}?expires_ms={end}", None, {"Dunlin-Session": "new", "Idempotency-Key": "t"}, at="n2")
+            self.assertNotIn("ETag", touched.headers)
+            self.ask("PUT", f"{ttl}?expires_ms=1", status=409)
+            self.ask("PUT", f"{ttl}?ttl_ms=1", {"ttl_ms": DAY_MS}, status=400)
+            self.ask("PUT", ttl, status=400)
+            read = self.ask("GET", key, None, {"If-None-Match": etag, "Dunlin-Session": touched.headers["Dunlin-Session"]})
+            self.assertEqual((read.body, read.headers["Dunlin-Expires-Ms"]), (b"v", str(end)))
+            self.ask("GET", key, headers={"If-None-Match": read.headers["ETag"]}, status=304)
+            self.ask("PUT", key, "w", {"If-Match": etag}, status=if_match)
+            self.ask("DELETE", key)
+            self.assertEqual(self.ask("PUT", f"{ttl}?ttl_ms={DAY_MS}", status=404).json["code"], "key_not_found")
+            self.ask("GET", key, status=404)
+        for bucket in ("siblings", "counter", "set"):
+            self.assertIn("lww and strict", self.ask("PUT", f"{bucket}/ttls/k?ttl_ms=1", status=400).json["message"])
+
+    def test_a_delete_can_tell_whether_there_was_a_value(self) -> None:
+        for bucket in ("default", "siblings", "strict"):
+            key = f"{bucket}/keys/once"
+            etag = self.ask("PUT", key, "v").headers["ETag"]
+            for header in ("If-Match", "Dunlin-Token"):
+                self.ask("DELETE", f"{key}?if_exists=true", headers={header: etag}, status=400)
+            for node in ("n1", "n2"):
+                self.ask("DELETE", f"{key}?if_exists=true", headers={"Idempotency-Key": "d"}, at=node)
+            self.assertEqual(self.ask("DELETE", f"{key}?if_exists=true", status=404).json["code"], "key_not_found")
+            self.ask("DELETE", f"{key}?if_exists=false")
+
+    def test_a_counter_keeps_the_window_of_its_first_write(self) -> None:
+        self.ask("PUT", "windows", {"policy": "counter", "ttl_ms": DAY_MS})
+        key, end = "windows/counters/ada", int(time.time() * 1000) + DAY_MS // 2
+        self.ask("POST", f"{key}?expires_ms={end}", {"add": 1})
+        self.ask("POST", key, {"add": 1}, at="n2")
+        self.assertEqual((self.ask("GET", key).json, self.expiry(key)), ({"value": "2"}, end))
+        self.ask("POST", "windows/counters/brief?ttl_ms=1", {"add": 1})
+        eventually(lambda: self.ask("GET", "windows/counters/brief").json == {"value": "0"}, "the end of the window")
+        self.ask("PATCH", "windows", {"ttl_ms": 0}, status=400)
+
     def test_counters_count_a_retry_once_and_keep_64_bits(self):
         for bucket in ("counter", "strict"):
             key = f"{bucket}/counters/n"
@@ -185,18 +231,32 @@ class Data(unittest.TestCase):
         scan = lambda query: [[each["key"] for each in page] for page in self.pages(f"default/keys?{query}", "entries") if page]
         self.assertEqual(scan("prefix=page+&limit=8"), [keys[:8], keys[8:16], keys[16:]])
         self.assertEqual(scan("start=page+05&end=page+07&limit=1"), [["page 05"], ["page 06"]])
+        self.assertEqual(sum(scan("prefix=page+&limit=8&reverse=true"), []), keys[::-1])
+        self.assertEqual(scan("start=page+05&end=page+07&limit=1&reverse=true"), [["page 06"], ["page 05"]])
         cursor = self.ask("GET", "default/keys?prefix=page&limit=1").json["cursor"]
         for other in ("default/keys?prefix=q", "default/keys?prefix=a", "fww/keys?prefix=page"):
             self.ask("GET", f"{other}&cursor={cursor}", status=400)
 
-    def test_a_session_deletes_a_large_set_in_batches(self):
+    def test_only_a_scan_within_a_key_group_takes_a_session(self) -> None:
+        self.assertEqual(self.ask("PUT", "grouped", {"policy": "lww", "separator": "/"}).json["separator"], "/")
+        session = {"Dunlin-Session": "new"}
+        self.assertNotEqual(self.ask("GET", "grouped/keys?prefix=ada/", None, session).headers["Dunlin-Session"], "new")
+        for key in ("ada/1", "ada/2", "adam/1", "ada/3"):
+            session["Dunlin-Session"] = self.ask("PUT", f"grouped/keys/{key}?level=one", "v", session).headers["Dunlin-Session"]
+        page = self.ask("GET", "grouped/keys?prefix=ada/&reverse=true&limit=2&level=one", None, session, at="n3").json
+        self.assertEqual([each["key"] for each in page["entries"]], ["ada/3", "ada/2"])
+        for target in ("grouped/keys?prefix=ada", "default/keys?prefix=ada/"):
+            self.assertIn("key group", self.ask("GET", target, None, session, status=400).json["message"])
+
+    def test_a_session_deletes_a_large_set_in_few_steps(self):
         for first in (0, 750):
             self.ask("POST", "set/sets/large?level=all", {"add": [str(first + number) for number in range(750)]})
-        batches = 'requests_total{operation="batch",code="OK"}'
-        before = self.nodes.metric(batches)
+        self.assertEqual(self.ask("DELETE", "set/sets/none").json["removed"], 0)
+        steps = 'requests_total{operation="delete",code="OK"}'
+        before = self.nodes.metric(steps)
         deleted = self.ask("DELETE", "set/sets/large?level=one", None, {"Dunlin-Session": "new"})
         self.assertEqual(deleted.json["removed"], 1500)
-        self.assertLess(self.nodes.metric(batches) - before, 100)
+        self.assertLess(self.nodes.metric(steps) - before, 100)
         session = {"Dunlin-Session": deleted.headers["Dunlin-Session"]}
         added = self.ask("POST", "set/sets/large?level=one", {"add": ["+a", "+b"]}, session)
         session = {"Dunlin-Session": added.headers["Dunlin-Session"]}
@@ -208,7 +268,11 @@ class Data(unittest.TestCase):
         self.ask("POST", "set/sets/s", {"add": [BINARY], "remove": [elements.pop()]})
         self.assertEqual(sum(self.pages("set/sets/s?limit=90", "elements"), []), [BINARY, *elements])
         self.assertEqual([each["element"] for each in sum(self.pages("set/keys?prefix=s", "entries"), [])], [BINARY, *elements])
+        for element, found in (("e001", ["e001"]), (quote(BYTES), [BINARY]), ("e249", []), ("e", [])):
+            self.assertEqual(self.ask("GET", f"set/sets/s?element={element}").json, {"elements": found})
+        self.assertEqual(self.ask("GET", "set/sizes/s").json, {"size": 250})
         self.assertEqual(self.ask("DELETE", "set/sets/s").json["removed"], 250)
+        self.assertEqual(self.ask("GET", "set/sizes/s").json, {"size": 0})
         self.assertEqual(sum(self.pages("set/sets/s?limit=1000", "elements"), []), [])
 
     def test_maps(self):
@@ -220,6 +284,7 @@ class Data(unittest.TestCase):
         expected = [a | {"type": "register", "value": "é"}, b | {"type": "counter", "value": "2"}, c | {"type": "flag", "value": "true"}]
         self.assertEqual(fields(), [*expected, d | {"type": "set", "element": "e"}])
         self.assertEqual(fields("&path=a&path=x"), expected[:1])
+        self.assertEqual([self.ask("GET", f"map/sizes/m{query}").json["size"] for query in ("", "?path=a")], [4, 1])
         self.assertEqual(self.ask("GET", "map/keys?prefix=m").json["entries"][0]["path"], a["path"])
         self.assertEqual(change(b | {"add": MOST}, status=409).json["outcome"], "not_applied")
         self.assertEqual(change(b | {"add": MOST}, d | {"add_element": "e"}, status=409).json["outcome"], "unknown")
@@ -255,6 +320,30 @@ class Data(unittest.TestCase):
             definition = {"policy": "redis", layout: True}
             self.assertEqual(self.ask("PUT", layout, definition).json, definition | {"name": layout})
 
+    def test_a_new_ttl_of_a_bucket_applies_to_later_writes(self) -> None:
+        self.ask("PUT", "changing", {"policy": "lww"})
+        self.ask("PUT", "changing/keys/before", "v")
+        self.assertEqual(self.ask("PATCH", "changing", {"ttl_ms": DAY_MS}).json["ttl_ms"], DAY_MS)
+        for body in ({}, {"ttl_ms": -1}, {"ttl_ms": None}, {"ttl_ms": 0, "policy": "fww"}):
+            self.ask("PATCH", "changing", body, status=400)
+        self.ask("PUT", "changing/keys/between", "v", at="n2")
+        self.assertNotIn("ttl_ms", self.ask("PATCH", "changing", {"ttl_ms": 0}).json)
+        self.ask("PUT", "changing/keys/after", "v", at="n3")
+        self.assertEqual([self.expiry(f"changing/keys/{key}") > 0 for key in ("before", "between", "after")], [False, True, False])
+
+    def test_a_bucket_is_deleted_with_its_keys_only_on_request(self) -> None:
+        self.ask("PUT", "doomed", {"policy": "lww"})
+        self.ask("PUT", "doomed/keys/old", "v")
+        self.ask("DELETE", "doomed?delete_keys=false", status=409)
+        for query in ("deletion=1", *(f"delete_keys=true&deletion={each}" for each in ("", "0", "x"))):
+            self.ask("DELETE", f"doomed?{query}", status=400)
+        deleted = self.ask("DELETE", "doomed?delete_keys=true").json
+        self.assertEqual((deleted["name_is_free"], deleted["in_progress"], deleted["keys_deleted"]), (True, False, 1))
+        self.ask("PUT", "doomed", {"policy": "lww"}, at="n2")
+        self.ask("PUT", "doomed/keys/new", "v")
+        self.ask("DELETE", f"doomed?delete_keys=true&deletion={deleted['deletion']}")
+        self.assertEqual([each["key"] for each in self.ask("GET", "doomed/keys?level=all").json["entries"]], ["new"])
+
     def test_bad_input_changes_nothing(self):
         self.ask("PUT", "expiring", {"policy": "map", "ttl_ms": 10**7})
         good, as_json = {"path": ["good"], "put": "v"}, {"Content-Type": "application/json"}
@@ -270,6 +359,9 @@ class Data(unittest.TestCase):
             *(("POST", target, {"changes": [good, {"path": ["n"], "add": 1}]}) for target in ("expiring/maps/bad", "map/maps/bad?ttl_ms=99999")),
             *(("PUT", "bad", body) for body in ({}, {"policy": "x"}, {"policy": "lww", "ttl": 1}, {"policy": "lww", "ttl_ms": -1})),
             ("POST", "counter/counters/bad", {"add": 1}, {"If-Match": "AAAA"}),
+            ("POST", "counter/counters/bad?ttl_ms=99999", {"add": 1}),
+            *(("PUT", "bad", {"policy": "lww", "separator": separator}) for separator in (1, "\0", "/" * 9)),
+            *(("GET", target) for target in ("set/sets/bad?element=", "set/sets/bad?element=a&limit=1", "default/sizes/bad")),
             ("POST", "map/sets/bad", {"add": ["a"]}),
             ("DELETE", "set/sets/bad", {"remove": ["a"]}),
         ):
@@ -333,6 +425,34 @@ class Faults(unittest.TestCase):
                 session = first.ask("POST", target, change, {"Dunlin-Session": "new"}).headers["Dunlin-Session"]
                 for method in ("GET", "DELETE"):
                     second.ask(method, target, None, {"Dunlin-Session": session}, status=409)
+                second.ask("GET", f"{policy}/sizes/k", None, {"Dunlin-Session": session}, status=409)
+
+    def test_a_deletion_of_a_bucket_waits_for_an_absent_node(self) -> None:
+        with HttpNodes(3) as nodes:
+            nodes.ask("PUT", "doomed", {"policy": "lww"})
+            nodes.ask("PUT", "doomed/keys/k?level=all", "v")
+            nodes.kill("n3")
+            deleted = nodes.ask("DELETE", "doomed?delete_keys=true").json
+            self.assertEqual((deleted["name_is_free"], deleted["in_progress"]), (False, False))
+            self.assertIn("every node", deleted["waiting"])
+            self.assertEqual(nodes.ask("GET", "doomed/keys/k", status=404).json["code"], "bucket_not_found")
+            self.assertEqual(nodes.ask("GET", "/v1/buckets").json["deleting"], ["doomed"])
+            nodes.start("n3")
+            eventually(lambda: "deleting" not in nodes.ask("GET", "/v1/buckets").json, "the end of the deletion")
+
+    def test_what_needs_the_latest_disk_format_says_so(self) -> None:
+        # A new cluster votes on its format only once all nodes run.
+        nodes = HttpNodes(2)
+        self.addCleanup(nodes.__exit__)
+        nodes.start("n1")
+        for request in (
+            ("GET", "default/keys?reverse=true"),
+            ("PUT", "default/ttls/k?ttl_ms=1"),
+            ("DELETE", "default/keys/k?if_exists=true"),
+            ("PATCH", "any", {"ttl_ms": 1}),
+            ("DELETE", "any?delete_keys=true"),
+        ):
+            self.assertIn("disk format 4", nodes.ask(*request, status=409).json["message"])
 
     def test_a_session_never_reads_what_is_older_than_its_write(self):
         with HttpNodes(2) as nodes:
@@ -465,7 +585,19 @@ class Users(unittest.TestCase):
         self.ask("POST", "set/sets/s", {"remove": ["a"]}, options=self.login("reader"), status=403)
         self.ask("DELETE", "set/sets/s", options=self.login("reader"), status=403)
         self.assertEqual(self.ask("GET", "set/sets/s", options=self.login("reader")).json, {"elements": ["a"]})
-        eventually(lambda: any("root" in line and "create bucket" in line for line in self.nodes.log("n1").splitlines()), "the audit line")
+        self.assertEqual(self.ask("GET", "set/sizes/s", options=self.login("reader")).json, {"size": 1})
+        for request in (("PUT", "default/ttls/k?ttl_ms=1"), ("DELETE", "default/keys/k?if_exists=true"), ("DELETE", "set?delete_keys=true")):
+            self.ask(*request, options=self.login("reader"), status=403)
+        self.ask("PATCH", "set", {"ttl_ms": DAY_MS}, options=self.login("root"))
+        self.ask("DELETE", "set?delete_keys=true", options=self.login("root"))
+        for change in ("create bucket", "set the TTL", "drop bucket"):
+            eventually(lambda: any("root" in line and change in line for line in self.nodes.log("n1").splitlines()), f"the audit line: {change}")
+
+    def test_a_large_delete_waits_for_the_rate_limit(self) -> None:
+        self.nodes.kv("user", "add", "paced", "--write", "paced", "--rate", "50", "--new-password-file", self.nodes.folder / "password")
+        self.ask("PUT", "paced", {"policy": "set"}, options=self.login("root"))
+        self.ask("POST", "paced/sets/s", {"add": list(map(str, range(600)))}, options=self.login("root"))
+        self.assertEqual(self.ask("DELETE", "paced/sets/s", options=self.login("paced")).json["removed"], 600)
 
     def test_a_rate_limit_says_how_long_to_wait(self):
         ask = lambda: self.ask("GET", "default/keys/k", options=self.login("slow"), status=None)

@@ -39,6 +39,7 @@ const SET = "/v1/buckets/{bucket}/sets/{key}";
 const elements = ["red", { base64: "/wA=" }];
 await api.POST(SET, { params: at("set"), body: { add: elements } });
 assert.deepEqual((await api.GET(SET, { params: at("set") })).data, { elements });
+assert.equal((await api.GET("/v1/buckets/{bucket}/sizes/{key}", { params: at("set") })).data?.size, 2);
 assert.equal((await api.DELETE(SET, { params: at("set") })).data?.removed, 2);
 
 const MAP = "/v1/buckets/{bucket}/maps/{key}";
@@ -53,6 +54,11 @@ const held = (await lock()).data!;
 assert.equal((await lock()).response.status, 412);
 await api.DELETE(KEY, { params: { ...at("strict"), header: { "If-Match": held.token } } });
 assert(BigInt((await lock()).data!.fence!) > BigInt(held.fence!));
+
+// A touch gives a value its bucket's TTL.
+await api.PATCH("/v1/buckets/{bucket}", { params: at("strict"), body: { ttl_ms: 3_600_000 } });
+await api.PUT("/v1/buckets/{bucket}/ttls/{key}", { params: at("strict") });
+assert((await api.GET(KEY, { params: at("strict"), parseAs: "text" })).response.headers.has("Dunlin-Expires-Ms"));
 
 // @ts-expect-error: the types know the levels, as the node does.
 const rejected = await api.GET("/v1/buckets", { params: { query: { level: "most" } } });

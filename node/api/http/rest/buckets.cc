@@ -1,3 +1,4 @@
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "node/api/http/rest/handlers.h"
 #include "node/base/limits.h"
@@ -15,6 +16,7 @@ Json bucket_json(const v1::Bucket& bucket) {
     json["lasting_counters"] = !bucket.has_lasting_counters() || bucket.lasting_counters();
   if (bucket.spread()) json["sharded"] = true;
   if (bucket.slots()) json["slots"] = true;
+  if (!bucket.separator().empty()) json["separator"] = bucket.separator();
   return json;
 }
 
@@ -44,7 +46,7 @@ void drop_if_empty(const v1::DropBucketRequest& request,
         if (!page.entries().empty())
           return admitted.done({}, not_applied(absl::FailedPreconditionError(absl::StrCat(
                                        "bucket ", shown(bucket.name),
-                                       " has keys: delete them first, or use `kv bucket drop`"))));
+                                       " has keys: delete them first, or add delete_keys=true"))));
         if (!next.empty()) return drop_if_empty(request, admitted, bucket, {next, range.end});
         drop_bucket(admitted.operations.buckets(), admitted.caller, request, admitted.deadline,
                     admitted.done);
@@ -61,13 +63,54 @@ void start_drop(const v1::DropBucketRequest& request,
       });
 }
 
+Json deletion_json(const v1::DeleteBucketResponse& deleted) {
+  Json json = {{"outcome", "applied"},
+               {"name_is_free", deleted.name_is_free()},
+               {"in_progress", deleted.in_progress()},
+               {"keys_deleted", deleted.keys_deleted()}};
+  if (deleted.deletion() != 0) json["deletion"] = absl::StrCat(deleted.deletion());
+  if (!deleted.waiting().empty()) json["waiting"] = deleted.waiting();
+  return json;
+}
+
+void delete_with_keys(const CallPtr& call) {
+  Input& in = call->in;
+  std::uint64_t id = 0;
+  if (in.has("deletion") && (!absl::SimpleAtoi(in.text("deletion"), &id) || id == 0))
+    in.reject(absl::StrCat("deletion is ", shown(in.text("deletion")),
+                           "; expected what an earlier answer gave, unchanged"));
+  v1::DeleteBucketRequest deletion;
+  deletion.set_name(in.bucket());
+  deletion.set_deletion(id);
+  const auto start = [](const v1::DeleteBucketRequest& request,
+                        const Admitted<v1::DeleteBucketResponse>& admitted) {
+    kv::delete_bucket(admitted.operations.deleter(), admitted.caller, request, admitted.deadline,
+                      admitted.done);
+  };
+  ask<v1::DeleteBucketResponse>(call, std::move(deletion), start,
+                                [call](const v1::DeleteBucketResponse& deleted) {
+                                  call->respond(json_answer(deletion_json(deleted)));
+                                });
+}
+
+// Returns 0 if the body lacks the field.
+std::int64_t bounded_field(Input& in, const Json& body, const std::string& name,
+                           std::int64_t most) {
+  const std::int64_t value = body.contains(name) ? in.integer(name, body[name]) : 0;
+  if (value < 0 || value > most)
+    in.reject(absl::StrCat(name, " is ", value, "; expected 0 to ", most));
+  return value;
+}
+
 }  // namespace
 
 void get_buckets(const CallPtr& call) {
   list_buckets(call, [call](const v1::ListBucketsResponse& all) {
     Json buckets = Json::array();
     for (const v1::Bucket& bucket : all.buckets()) buckets.push_back(bucket_json(bucket));
-    call->respond(json_answer({{"buckets", std::move(buckets)}}));
+    Json json = {{"buckets", std::move(buckets)}};
+    for (const std::string& name : all.deleting()) json["deleting"].push_back(name);
+    call->respond(json_answer(json));
   });
 }
 
@@ -83,24 +126,19 @@ void get_bucket(const CallPtr& call) {
 
 void put_bucket(const CallPtr& call) {
   Input& in = call->in;
-  Json body = in.body(
-      {"policy", "ttl_ms", "replicas", "merge", "samples", "lasting_counters", "sharded", "slots"});
-  const auto number = [&](const std::string& name, std::int64_t most) {
-    const std::int64_t value = body.contains(name) ? in.integer(name, body[name]) : 0;
-    if (value < 0 || value > most)
-      in.reject(absl::StrCat(name, " is ", value, "; expected 0 to ", most));
-    return value;
-  };
+  Json body = in.body({"policy", "ttl_ms", "replicas", "merge", "samples", "lasting_counters",
+                       "sharded", "slots", "separator"});
   v1::Bucket bucket;
   bucket.set_name(in.bucket());
   bucket.set_policy(in.string("policy", body["policy"]));
-  bucket.set_ttl_ms(number("ttl_ms", kMaxTtlMs));
-  bucket.set_n(static_cast<std::uint32_t>(number("replicas", kMaxReplicas)));
+  bucket.set_ttl_ms(bounded_field(in, body, "ttl_ms", kMaxTtlMs));
+  bucket.set_n(static_cast<std::uint32_t>(bounded_field(in, body, "replicas", kMaxReplicas)));
   if (body.contains("merge")) bucket.set_merge(in.string("merge", body["merge"]));
   if (body.contains("lasting_counters"))
     bucket.set_lasting_counters(in.boolean("lasting_counters", body["lasting_counters"]));
   if (body.contains("sharded")) bucket.set_spread(in.boolean("sharded", body["sharded"]));
   if (body.contains("slots")) bucket.set_slots(in.boolean("slots", body["slots"]));
+  if (body.contains("separator")) bucket.set_separator(in.string("separator", body["separator"]));
   for (const Json& sample : in.array("samples", body["samples"]))
     bucket.add_samples(in.bytes("a sample", sample));
   const auto start = [](const v1::Bucket& request, const Admitted<v1::Bucket>& admitted) {
@@ -112,7 +150,26 @@ void put_bucket(const CallPtr& call) {
   });
 }
 
+void patch_bucket(const CallPtr& call) {
+  Input& in = call->in;
+  const Json body = in.body({"ttl_ms"});
+  if (!body.contains("ttl_ms")) in.reject("the body must have ttl_ms; 0 removes the bucket's TTL");
+  v1::SetBucketTtlRequest change;
+  change.set_name(in.bucket());
+  change.set_ttl_ms(bounded_field(in, body, "ttl_ms", kMaxTtlMs));
+  const auto start = [](const v1::SetBucketTtlRequest& request,
+                        const Admitted<v1::Bucket>& admitted) {
+    set_bucket_ttl(admitted.operations.buckets(), admitted.caller, request, admitted.deadline,
+                   admitted.done);
+  };
+  ask<v1::Bucket>(call, std::move(change), start, [call](const v1::Bucket& changed) {
+    call->respond(json_answer(bucket_json(changed)));
+  });
+}
+
 void delete_bucket(const CallPtr& call) {
+  if (call->in.is_true("delete_keys")) return delete_with_keys(call);
+  if (call->in.has("deletion")) call->in.reject("the parameter deletion needs delete_keys=true");
   v1::DropBucketRequest request;
   request.set_name(call->in.bucket());
   ask<v1::DropBucketResponse>(

@@ -29,6 +29,7 @@ class Call final : public ClientCall {
   template <typename Request>
   Request request_for_key();
 
+  std::optional<std::string> session();
   // For a call of several steps: later requests and the answer carry this session, unless it is empty.
   void advance_session(const std::string& session);
 
@@ -47,7 +48,6 @@ class Call final : public ClientCall {
   bool has_written = false;  // then no failure may say "not applied"
 
  private:
-  std::optional<std::string> session();
   std::string request_id();
 
   const Instant deadline_;
@@ -65,7 +65,7 @@ Request Call::request_for_key() {
   if constexpr (requires { request.durability(); }) {
     request.set_durability(in.durability());
     request.set_request_id(request_id());
-    request.set_first_attempt(in.one_of("first_attempt", {"true", "false"}) == "true");
+    request.set_first_attempt(in.is_true("first_attempt"));
   }
   if constexpr (requires { request.ttl_ms(); }) {
     request.set_ttl_ms(in.positive("ttl_ms"));
@@ -74,14 +74,19 @@ Request Call::request_for_key() {
   return request;
 }
 
+using OnFailure = std::function<void(const v1::Failure&)>;
+
 // A request that the service layer works on. It deletes itself after the answer.
 template <typename Request, typename Response>
 class Pending final : public UnaryCall<Response> {
  public:
   using Then = std::function<void(Response&)>;
 
-  Pending(CallPtr call, Request asked, Then then)
-      : request(std::move(asked)), call_(std::move(call)), then_(std::move(then)) {}
+  Pending(CallPtr call, Request asked, Then then, OnFailure otherwise)
+      : request(std::move(asked)),
+        call_(std::move(call)),
+        then_(std::move(then)),
+        otherwise_(std::move(otherwise)) {}
 
   std::string_view authorization() const override { return call_->authorization(); }
   tls::Origin origin() const override { return call_->origin(); }
@@ -96,7 +101,8 @@ class Pending final : public UnaryCall<Response> {
     call_->exchange->post(response_.ByteSizeLong(), [this] {
       const std::unique_ptr<Pending> me(this);
       call_->note(failure_);
-      failure_.code() == 0 ? then_(response_) : call_->fail(failure_);
+      if (failure_.code() == 0) return then_(response_);
+      otherwise_ != nullptr ? otherwise_(failure_) : call_->fail(failure_);
     });
   }
 
@@ -107,6 +113,7 @@ class Pending final : public UnaryCall<Response> {
 
   const CallPtr call_;
   const Then then_;
+  const OnFailure otherwise_;
   Response response_;
   v1::Failure failure_;
 };
@@ -122,12 +129,13 @@ struct Admitted {
 };
 
 // Admits the request, and calls `start(request, admitted)` on any thread. Then calls `then` on the
-// server's thread, or answers with the failure.
+// server's thread. A failure goes to `otherwise`, or without that to the client.
 template <typename Response, typename Request, typename Start>
 void ask(const CallPtr& call, Request request, const Start& start,
-         typename Pending<Request, Response>::Then then) {
+         typename Pending<Request, Response>::Then then, OnFailure otherwise = nullptr) {
   if (!call->is_valid()) return;
-  auto* const pending = new Pending<Request, Response>(call, std::move(request), std::move(then));
+  auto* const pending = new Pending<Request, Response>(call, std::move(request), std::move(then),
+                                                       std::move(otherwise));
   call->services.admission.run(
       pending->request, *pending,
       [pending, start, node = call->services](const auth::Caller& caller, Instant deadline,

@@ -6,35 +6,50 @@
 #include "node/base/limits.h"
 #include "node/causality/session_codec.h"
 #include "node/coordinator/validate.h"
+#include "node/service/operations/stored_by.h"
 
 namespace kv::rest {
 namespace {
 
-v1::LeavesRequest leaves_request(Call& call) {
-  auto request = call.request_for_key<v1::LeavesRequest>();
+template <typename Request>
+Request request_for_path(Call& call) {
+  auto request = call.request_for_key<Request>();
   for (const std::string& field : call.in.key_parts("path")) request.add_path(field);
-  request.set_after(call.in.opaque("cursor", call.in.text("cursor")));
-  request.set_limit(call.in.limit());
   return request;
-}
-
-void read_leaves(const CallPtr& call, const char* policy_name, v1::LeavesRequest page,
-                 std::function<void(v1::LeavesResponse&)> then) {
-  const auto start = [](const v1::LeavesRequest& request, const auto& admitted) {
-    admitted.operations.leaves(request, admitted.deadline, admitted.done, admitted.bill);
-  };
-  ask<v1::LeavesResponse>(call, std::move(page), in_bucket_of({policy_name}, start),
-                          std::move(then));
 }
 
 void get_page(const CallPtr& call, const char* policy_name, const char* list,
               Json (*entry_json)(const v1::LeavesResponse::Entry&)) {
-  read_leaves(call, policy_name, leaves_request(*call), [=](const v1::LeavesResponse& page) {
+  auto leaves = request_for_path<v1::LeavesRequest>(*call);
+  leaves.set_after(call->in.opaque("cursor", call->in.text("cursor")));
+  leaves.set_limit(call->in.limit());
+  const auto start = [](const v1::LeavesRequest& request, const auto& admitted) {
+    admitted.operations.leaves(request, admitted.deadline, admitted.done, admitted.bill);
+  };
+  const auto answer = [=](const v1::LeavesResponse& page) {
     Json json = {{list, Json::array()}};
     for (const auto& entry : page.entries()) json[list].push_back(entry_json(entry));
     if (!page.next().empty()) json["cursor"] = base64url(page.next());
     call->respond(json_answer(json), page.session());
-  });
+  };
+  ask<v1::LeavesResponse>(call, std::move(leaves), in_bucket_of({policy_name}, start), answer);
+}
+
+void get_element(const CallPtr& call) {
+  if (call->in.has("limit") || call->in.has("cursor"))
+    call->in.reject("a read of one element has no pages: leave out limit and cursor");
+  const std::string element = call->in.key_part("element");
+  auto get = call->request_for_key<v1::GetRequest>();
+  get.mutable_leaf()->set_element(element);
+  const auto start = [](const v1::GetRequest& request, const auto& admitted) {
+    admitted.operations.get(request, admitted.deadline, admitted.done, admitted.bill);
+  };
+  const auto answer = [call, element](const v1::GetResponse& read) {
+    Json json = {{"elements", Json::array()}};
+    if (!read.values().empty()) json["elements"].push_back(bytes_json(element));
+    call->respond(json_answer(json), read.session());
+  };
+  ask<v1::GetResponse>(call, std::move(get), in_bucket_of({"set"}, start), answer);
 }
 
 // Updates of one set or map; at least one.
@@ -54,13 +69,20 @@ AdmissionRule rule_for(const LeafUpdates& updates) {
 }
 
 v1::Failure check_bucket(const storage::Bucket& bucket, const LeafUpdates& updates) {
-  for (const auto& operation : updates.batch.operations())
+  if (v1::Failure other = check_policy(bucket, {updates.policy}); other.code() != 0) return other;
+  int number = 0;
+  for (const auto& operation : updates.batch.operations()) {
+    ++number;
     if (bucket.rejects_counters && operation.update().has_add())
       return not_applied(absl::InvalidArgumentError(
           absl::StrCat("bucket ", shown(bucket.name),
                        " has a TTL, and a counter field would never expire: use a bucket without a "
                        "TTL, or with lasting_counters")));
-  return check_policy(bucket, {updates.policy});
+    if (const absl::Status valid = stored_by(operation.update(), bucket).status(); !valid.ok())
+      return not_applied(
+          absl::Status(valid.code(), absl::StrCat("change ", number, ": ", valid.message())));
+  }
+  return {};
 }
 
 void start_updates(LeafUpdates& updates, const Admitted<v1::BatchResponse>& admitted) {
@@ -87,11 +109,9 @@ std::string joined_session(const v1::BatchResponse& response) {
   return all == Session{} ? "" : encode_session(all);
 }
 
-// Calls `then` if all were applied.
-void write_all(const CallPtr& call, LeafUpdates updates,
-               const std::function<void(const v1::WriteResponse&)>& then) {
+void write_all(const CallPtr& call, LeafUpdates updates) {
   if (!call->is_valid()) return;
-  const auto conclude = [call, then](const v1::BatchResponse& response) {
+  const auto conclude = [call](const v1::BatchResponse& response) {
     v1::WriteResponse all;
     v1::Failure failure;
     for (const auto& result : response.results()) {
@@ -105,7 +125,7 @@ void write_all(const CallPtr& call, LeafUpdates updates,
     failure.clear_token();
     all.set_session(joined_session(response));
     failure.set_session(all.session());
-    failure.code() == 0 ? then(all) : call->fail(failure);
+    failure.code() == 0 ? call->respond(write_answer(all), all.session()) : call->fail(failure);
   };
   ask<v1::BatchResponse>(call, std::move(updates), &start_updates, conclude);
 }
@@ -130,10 +150,7 @@ class Changes {
 
   void write() {
     if (batch_.operations().empty()) call_->in.reject("the body must name at least one change");
-    write_all(call_, {std::string(policy(bucket_.policy).name()), std::move(batch_)},
-              [call = call_](const v1::WriteResponse& written) {
-                call->respond(write_answer(written), written.session());
-              });
+    write_all(call_, {std::string(policy(bucket_.policy).name()), std::move(batch_)});
   }
 
  private:
@@ -146,7 +163,7 @@ class Changes {
     if (leaves_.size() > 1 && bytes_ > kMaxBatchBytes)
       return absl::InvalidArgumentError(absl::StrCat("the changes have more than ", kMaxBatchBytes,
                                                      " bytes together: send fewer"));
-    return check_ttl(change.expires_ms() != 0 ? 1 : change.ttl_ms(), leaf->policy);
+    return absl::OkStatus();
   }
 
   const CallPtr call_;
@@ -196,65 +213,71 @@ v1::UpdateRequest map_change(Input& in, const Json& json) {
   return change;
 }
 
-// Removes what a set or map holds, page by page, until the end or the deadline.
-class Removal : public std::enable_shared_from_this<Removal> {
+// Counts or deletes the leaves of a set or map: follows the operation's cursor until the end or the
+// deadline. Each step is admitted by itself.
+template <typename Request, typename Response>
+class LeafSteps : public std::enable_shared_from_this<LeafSteps<Request, Response>> {
  public:
-  Removal(CallPtr call, const char* policy_name)
-      : call_(std::move(call)), policy_name_(policy_name) {}
+  LeafSteps(CallPtr call, Names policies)
+      : call_(std::move(call)), policies_(std::move(policies)) {}
 
-  void start() {
-    call_->in.durability();  // rejects a bad one even if there is nothing to remove
-    read_page();
+  void take_step() {
+    if (!cursor_.empty() && call_->time_left_us() == 0)
+      return call_->fail(not_applied(absl::DeadlineExceededError(
+          kDeletes ? "the time ended before all was removed: send the request again"
+                   : "the time ended before all was counted: raise timeout_ms")));
+    auto step = request_for_path<Request>(*call_);
+    step.set_cursor(cursor_);
+    ask<Response>(call_, std::move(step), in_bucket_of(policies_, &LeafSteps::start),
+                  std::bind_front(&LeafSteps::finish_step, this->shared_from_this()),
+                  std::bind_front(&LeafSteps::retry_or_fail, this->shared_from_this()));
   }
 
  private:
-  void read_page() {
-    v1::LeavesRequest request = leaves_request(*call_);
-    request.set_after(page_.next());
-    read_leaves(call_, policy_name_, std::move(request),
-                [me = shared_from_this()](v1::LeavesResponse& page) {
-                  me->page_ = std::move(page);
-                  me->go_on(me->page_.session());
-                });
+  static constexpr bool kDeletes = std::is_same_v<Request, v1::DeleteLeavesRequest>;
+  static constexpr std::int64_t kMaxPauseMs = 1000;  // A node that stops waits for its timers.
+
+  static void start(const Request& request, const Admitted<Response>& admitted) {
+    if constexpr (kDeletes)
+      admitted.operations.delete_leaves(request, admitted.deadline, admitted.done, admitted.bill);
+    else
+      admitted.operations.count_leaves(request, admitted.deadline, admitted.done, admitted.bill);
   }
 
-  void remove_entries() {
-    const auto common = call_->request_for_key<v1::UpdateRequest>();
-    v1::BatchRequest batch;
-    for (const auto& entry : page_.entries()) {
-      v1::UpdateRequest& change = *batch.add_operations()->mutable_update();
-      change = common;
-      *change.mutable_leaf() = entry.leaf();
-      change.set_remove(true);
-    }
-    removed_ += page_.entries_size();
-    page_.clear_entries();
-    write_all(call_, {policy_name_, std::move(batch)},
-              [me = shared_from_this()](const v1::WriteResponse& written) {
-                me->call_->has_written = true;
-                me->go_on(written.session());
-              });
+  void finish_step(const Response& response) {
+    if constexpr (kDeletes) call_->has_written |= response.has_last();
+    call_->advance_session(response.session());
+    count_ += response.count();
+    cursor_ = response.cursor();
+    if (cursor_.empty())
+      return call_->respond(kDeletes ? json_answer({{"outcome", "applied"}, {"removed", count_}})
+                                     : json_answer({{"size", count_}}));
+    take_step();
   }
 
-  void go_on(const std::string& session) {
-    call_->advance_session(session);
-    const bool is_page_done = page_.entries().empty();
-    if (is_page_done && page_.next().empty())
-      return call_->respond(json_answer({{"outcome", "applied"}, {"removed", removed_}}));
-    if (call_->time_left_us() > 0) return is_page_done ? read_page() : remove_entries();
-    call_->fail(not_applied(absl::DeadlineExceededError(
-        "the time ended before all was removed: send the request again")));
+  // Later steps wait for the user's rate limit, because a new request would begin again.
+  void retry_or_fail(const v1::Failure& failure) {
+    const auto pause_ms = static_cast<std::int64_t>(failure.retry_after_ms());
+    if (cursor_.empty() || pause_ms == 0 || failure.outcome() != v1::Failure::NOT_APPLIED ||
+        pause_ms * 1000 >= call_->time_left_us() || call_->exchange->is_client_gone())
+      return call_->fail(failure);
+    call_->exchange->after(std::min(pause_ms, kMaxPauseMs),
+                           [me = this->shared_from_this()] { me->take_step(); });
   }
 
   const CallPtr call_;
-  const char* const policy_name_;
-  v1::LeavesResponse page_;
-  std::int64_t removed_ = 0;
+  const Names policies_;
+  std::string cursor_;
+  std::uint64_t count_ = 0;
 };
+
+using LeafCount = LeafSteps<v1::CountLeavesRequest, v1::CountLeavesResponse>;
+using LeafRemoval = LeafSteps<v1::DeleteLeavesRequest, v1::DeleteLeavesResponse>;
 
 }  // namespace
 
 void get_set(const CallPtr& call) {
+  if (call->in.has("element")) return get_element(call);
   get_page(call, "set", "elements", [](const v1::LeavesResponse::Entry& entry) {
     return bytes_json(entry.leaf().element());
   });
@@ -290,7 +313,16 @@ void post_map(const CallPtr& call) {
   changes.write();
 }
 
-void delete_set(const CallPtr& call) { std::make_shared<Removal>(call, "set")->start(); }
-void delete_map(const CallPtr& call) { std::make_shared<Removal>(call, "map")->start(); }
+void delete_set(const CallPtr& call) {
+  std::make_shared<LeafRemoval>(call, Names{"set"})->take_step();
+}
+
+void delete_map(const CallPtr& call) {
+  std::make_shared<LeafRemoval>(call, Names{"map"})->take_step();
+}
+
+void get_size(const CallPtr& call) {
+  std::make_shared<LeafCount>(call, Names{"set", "map"})->take_step();
+}
 
 }  // namespace kv::rest

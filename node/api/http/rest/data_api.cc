@@ -62,19 +62,27 @@ std::vector<Route> make_routes() {
       {"GET", "/v1/buckets", get_buckets, {"level", "timeout_ms"}},
       {"GET", bucket, get_bucket, {"level", "timeout_ms"}},
       {"PUT", bucket, put_bucket, {"timeout_ms"}},
-      {"DELETE", bucket, delete_bucket, {"timeout_ms"}},
-      {"GET", bucket + "/keys", scan, with(page, {"prefix", "start", "end"})},
+      {"PATCH", bucket, patch_bucket, {"timeout_ms"}},
+      {"DELETE", bucket, delete_bucket, {"timeout_ms", "delete_keys", "deletion"}},
+      {"GET",
+       bucket + "/keys",
+       scan,
+       with(page, {"prefix", "start", "end", "reverse"}),
+       {"dunlin-session"}},
       {"GET", bucket + "/keys/{key}", get_key, read, {"dunlin-session", "if-none-match"}},
       {"PUT", bucket + "/keys/{key}", put_key, write, with(of_key_write, {"if-none-match"})},
-      {"DELETE", bucket + "/keys/{key}", delete_key, with(remove, {"first_attempt"}), of_key_write},
+      {"DELETE", bucket + "/keys/{key}", delete_key, with(remove, {"first_attempt", "if_exists"}),
+       of_key_write},
+      {"PUT", bucket + "/ttls/{key}", put_ttl, write, of_write},
       {"GET", bucket + "/counters/{key}", get_counter, read, {"dunlin-session"}},
       {"POST", bucket + "/counters/{key}", post_counter, write, of_write},
-      {"GET", bucket + "/sets/{key}", get_set, page, {"dunlin-session"}},
+      {"GET", bucket + "/sets/{key}", get_set, with(page, {"element"}), {"dunlin-session"}},
       {"POST", bucket + "/sets/{key}", post_set, write, of_write},
       {"DELETE", bucket + "/sets/{key}", delete_set, remove, {"dunlin-session"}},
       {"GET", bucket + "/maps/{key}", get_map, with(page, {"path"}), {"dunlin-session"}},
       {"POST", bucket + "/maps/{key}", post_map, write, of_write},
       {"DELETE", bucket + "/maps/{key}", delete_map, with(remove, {"path"}), {"dunlin-session"}},
+      {"GET", bucket + "/sizes/{key}", get_size, with(read, {"path"}), {"dunlin-session"}},
       {"GET",
        bucket + "/watch",
        watch,
@@ -144,8 +152,8 @@ void run(const Route& route, const CallPtr& call) {
       call->in.reject(absl::StrCat(route.method, " ", route.path, " does not support the header ",
                                    header, ": leave it out"));
   // A DELETE that names some elements must not remove all.
-  if (route.method != "PUT" && route.method != "POST" && !call->http.body.empty())
-    call->in.reject("only PUT and POST take a body");
+  if ((route.method == "GET" || route.method == "DELETE") && !call->http.body.empty())
+    call->in.reject("only PUT, PATCH and POST take a body");
   if (call->is_valid()) route.handle(call);
 }
 

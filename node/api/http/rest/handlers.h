@@ -9,12 +9,14 @@ namespace kv::rest {
 void get_buckets(const CallPtr& call);
 void get_bucket(const CallPtr& call);
 void put_bucket(const CallPtr& call);
+void patch_bucket(const CallPtr& call);
 void delete_bucket(const CallPtr& call);
 
 // keys.cc
 void get_key(const CallPtr& call);
 void put_key(const CallPtr& call);
 void delete_key(const CallPtr& call);
+void put_ttl(const CallPtr& call);
 void get_counter(const CallPtr& call);
 void post_counter(const CallPtr& call);
 
@@ -25,6 +27,7 @@ void delete_set(const CallPtr& call);
 void get_map(const CallPtr& call);
 void post_map(const CallPtr& call);
 void delete_map(const CallPtr& call);
+void get_size(const CallPtr& call);
 
 void scan(const CallPtr& call);
 void watch(const CallPtr& call);

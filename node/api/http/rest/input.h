@@ -32,6 +32,7 @@ class Input {
   std::vector<std::string> key_parts(const std::string& name);  // of a repeated one
   std::int64_t positive(const std::string& name, std::int64_t most = INT64_MAX);
   std::string one_of(const std::string& name, const Names& choices);
+  bool is_true(const std::string& name) { return one_of(name, {"true", "false"}) == "true"; }
   v1::Level level();
   v1::Durability durability();
   std::uint64_t limit();  // of a page

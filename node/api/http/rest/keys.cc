@@ -12,6 +12,10 @@ void start_get(const v1::GetRequest& request, const Admitted<v1::GetResponse>& a
   admitted.operations.get(request, admitted.deadline, admitted.done, admitted.bill);
 }
 
+void start_update(const v1::UpdateRequest& request, const Admitted<v1::WriteResponse>& admitted) {
+  admitted.operations.update(request, admitted.deadline, admitted.done);
+}
+
 std::string token_of(Call& call, const std::string& header) {
   const std::string& etag = call.http.header(header);
   const std::string token = token_in(etag);
@@ -117,16 +121,35 @@ void start_write(Request& request, const Admitted<v1::WriteResponse>& admitted) 
       });
 }
 
+HttpAnswer no_value_answer() { return rejection(404, "key_not_found", "the key has no value"); }
+
+void answer_write(const CallPtr& call, const v1::WriteResponse& written) {
+  call->respond(written.absent() ? no_value_answer() : write_answer(written), written.session());
+}
+
+void delete_if_exists(const CallPtr& call) {
+  if (call->http.headers.contains("if-match") || call->http.headers.contains("dunlin-token"))
+    call->in.reject("send only one of if_exists, If-Match and Dunlin-Token");
+  auto update = call->request_for_key<v1::UpdateRequest>();
+  update.set_delete_if_exists(true);
+  ask<v1::WriteResponse>(call, std::move(update), in_bucket_of({}, &start_update),
+                         std::bind_front(answer_write, call));
+}
+
+void add_expiry(const v1::GetResponse& read, HttpAnswer& answer) {
+  if (!read.expires_ms().empty() && read.expires_ms(0) != 0)
+    answer.headers["Dunlin-Expires-Ms"] = absl::StrCat(read.expires_ms(0));
+}
+
 HttpAnswer value_answer(v1::GetResponse& read) {
-  if (read.values().empty()) return rejection(404, "key_not_found", "the key has no value");
+  if (read.values().empty()) return no_value_answer();
   if (read.values_size() > 1)
     return json_answer({{"values", values_json(read)}, {"token", base64url(read.token())}}, 300);
   // Never a type that a browser would render or run.
   HttpAnswer answer{200, std::move(*read.mutable_values(0)), "application/octet-stream",
                     "default-src 'none'; sandbox"};
   if (read.fence() != 0) answer.headers["Dunlin-Fence"] = absl::StrCat(read.fence());
-  if (!read.expires_ms().empty() && read.expires_ms(0) != 0)
-    answer.headers["Dunlin-Expires-Ms"] = absl::StrCat(read.expires_ms(0));
+  add_expiry(read, answer);
   return answer;
 }
 
@@ -168,10 +191,18 @@ void put_key(const CallPtr& call) {
 }
 
 void delete_key(const CallPtr& call) {
+  if (call->in.is_true("if_exists")) return delete_if_exists(call);
   ask<v1::WriteResponse>(call, conditional_write<v1::DeleteRequest>(*call),
-                         &start_write<v1::DeleteRequest>, [call](const v1::WriteResponse& written) {
-                           call->respond(write_answer(written), written.session());
-                         });
+                         &start_write<v1::DeleteRequest>, std::bind_front(answer_write, call));
+}
+
+void put_ttl(const CallPtr& call) {
+  if (!call->http.body.empty())
+    call->in.reject("a touch takes no body: send the TTL as the parameter ttl_ms");
+  auto update = call->request_for_key<v1::UpdateRequest>();
+  update.set_touch(true);
+  ask<v1::WriteResponse>(call, std::move(update), &start_update,
+                         std::bind_front(answer_write, call));
 }
 
 void get_counter(const CallPtr& call) {
@@ -180,7 +211,9 @@ void get_counter(const CallPtr& call) {
     if (!read.values().empty() && !absl::SimpleAtoi(read.values(0), &number))
       return call->fail(not_applied(absl::FailedPreconditionError(
           "the value is not a 64-bit integer: read it under /keys/")));
-    call->respond(json_answer({{"value", absl::StrCat(number)}}), read.session());
+    HttpAnswer counter = json_answer({{"value", absl::StrCat(number)}});
+    add_expiry(read, counter);
+    call->respond(std::move(counter), read.session());
   };
   ask<v1::GetResponse>(call, call->request_for_key<v1::GetRequest>(),
                        in_bucket_of({"counter", "strict"}, &start_get), answer);
@@ -189,13 +222,9 @@ void get_counter(const CallPtr& call) {
 void post_counter(const CallPtr& call) {
   auto update = call->request_for_key<v1::UpdateRequest>();
   update.set_add(call->in.integer("add", call->in.body({"add"})["add"]));
-  const auto start = [](const v1::UpdateRequest& request, const auto& admitted) {
-    admitted.operations.update(request, admitted.deadline, admitted.done);
-  };
-  ask<v1::WriteResponse>(call, std::move(update), in_bucket_of({"counter", "strict"}, start),
-                         [call](const v1::WriteResponse& written) {
-                           call->respond(write_answer(written), written.session());
-                         });
+  ask<v1::WriteResponse>(call, std::move(update),
+                         in_bucket_of({"counter", "strict"}, &start_update),
+                         std::bind_front(answer_write, call));
 }
 
 }  // namespace kv::rest

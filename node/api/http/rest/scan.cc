@@ -22,10 +22,18 @@ class ScanCall {
   // On any thread.
   void deliver(v1::ScanResponse page, const v1::Failure& failure) {
     bytes_ += page.ByteSizeLong();
+    found_.set_session(page.session());
     for (auto& entry : *page.mutable_entries()) *found_.add_entries() = std::move(entry);
-    call_->exchange->post(bytes_, [this, failure] {
-      resume(failure.code() != 0 ? failure : call_->check_room(bytes_));
-    });
+    call_->exchange->post(
+        bytes_, [this, failure] { resume(failure.code() != 0 ? failure : check_found()); });
+  }
+
+  v1::Failure check_found() const {
+    if (call_->session().has_value() && found_.session().empty())
+      return not_applied(absl::InvalidArgumentError(
+          "a scan supports the header dunlin-session only within one key group: leave it out, or "
+          "use a prefix that contains the bucket's separator"));
+    return call_->check_room(bytes_);
   }
 
   void resume(const v1::Failure& failure) {
@@ -34,7 +42,8 @@ class ScanCall {
         ++pages_ < kMaxPages && bytes_ < kMaxScanPageBytes / 4)
       return stream_.next();
     const std::unique_ptr<ScanCall> me(this);
-    failure.code() == 0 ? call_->respond(json_answer(page_json())) : call_->fail(failure);
+    failure.code() == 0 ? call_->respond(json_answer(page_json()), found_.session())
+                        : call_->fail(failure);
   }
 
   Json page_json() const {
@@ -67,6 +76,8 @@ void scan(const CallPtr& call) {
   request.set_end(in.key_part("end"));
   request.set_limit(in.limit());
   request.set_level(in.level());
+  request.set_reverse(in.is_true("reverse"));
+  if (const auto session = call->session(); session.has_value()) request.set_session(*session);
   request.set_visible_only(true);
   request.set_cursor(in.opaque("cursor", in.text("cursor")));
   if (call->is_valid()) (new ScanCall(call, std::move(request)))->start();
