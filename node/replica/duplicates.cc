@@ -27,16 +27,42 @@ Hlc end_of_earlier_writes(const RequestRecord& earlier, const RequestRecord& lat
                                                  : earlier.hlc;
 }
 
+// As the timestamp in IncomingRequests::late: the attempt has the held value, but an outdated expiry.
+constexpr Hlc kOutdatedExpiry{};
+
+// True if the key's value was touched after the attempt `known`, which the arriving one only repeats.
+bool is_renewed_since(const Object& held, const RequestRecord& known,
+                      const RequestRecord& arriving) {
+  if (held.versions.empty() || known.dot.actor == arriving.dot.actor) return false;
+  const Version& value = held.versions.front();
+  if (!is_renewal(value) || value.hlc != known.hlc || value.dot == known.dot) return false;
+  return end_of_earlier_writes(known, arriving) == known.hlc &&
+         (origin_of(value) == known.dot || arriving.hlc == known.hlc);
+}
+
+// True if `latest` wins against the renewal `hidden` only because a put or touch was applied twice.
+bool has_outdated_expiry(const IncomingRequests& requests, const Version& latest,
+                         const Version& hidden) {
+  const bool repeats_touch = origin_of(latest) == origin_of(hidden);
+  if (!repeats_touch && latest.renewal.at >= hidden.renewal.at) return false;
+  const std::pair attempt(repeats_touch ? latest.dot : origin_of(latest), kOutdatedExpiry);
+  return latest.dot != hidden.dot &&
+         std::ranges::find(requests.late, attempt) != requests.late.end();
+}
+
 // Classifies `request`, which has arrived for the first time. `known` are the stored records with
 // its name, the one that counts first.
 void compare_attempts(Actor self, const Policy& policy, const RequestRecord& request,
-                      const std::vector<StoredRequest>& known, IncomingRequests& requests) {
+                      const std::vector<StoredRequest>& known, const Object& held,
+                      IncomingRequests& requests) {
   const RequestRecord* counting = nullptr;
   for (const RequestRecord& other : known) {
     if (other.id != request.id) continue;
     if (counting == nullptr) counting = &other;
     if (policy.is_ordered() && other.hlc < request.hlc && other.dot.actor != request.dot.actor)
       requests.late.emplace_back(request.dot, end_of_earlier_writes(other, request));
+    if (is_renewed_since(held, other, request))
+      requests.late.emplace_back(request.dot, kOutdatedExpiry);
     // If another actor's attempt counts, this actor has already undone its own.
     if (counting->dot.actor == self && other.dot.actor == self)
       requests.also_own.emplace_back(other.dot, request.dot);
@@ -70,6 +96,19 @@ std::optional<WallMs> window_of(const Object& counter, Dot addition) {
   return std::nullopt;
 }
 
+// Returns the correction's dot.
+Dot apply_correction(Delta delta, Object& object) {
+  KV_MARK(kDuplicateTakenBack);
+  const Dot dot = delta.version.dot;
+  delta.context.add(dot);
+  KV_ISSUED(delta);
+  discard(object, delta.context);
+  if (delta.version.value.has_value() || storage::policy_of(delta.key).is_ordered())
+    object.versions.push_back(std::move(delta.version));
+  sort_by_dot(object.versions);
+  return dot;
+}
+
 }  // namespace
 
 absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
@@ -96,7 +135,7 @@ absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
     // Several versions of a strict key may archive one request, which was still made only once.
     if (request.is_strict) continue;
     if (!replica.clock.contains(request.dot))
-      compare_attempts(replica.actor, policy, request, *known, requests);
+      compare_attempts(replica.actor, policy, request, *known, held, requests);
     for (const StoredRequest& other : *known) {
       bool is_earlier = counts_before(request, other);
       if (KV_PLANTED(kDuplicatesAllTakenBack)) is_earlier = true;
@@ -117,16 +156,23 @@ const Version* hidden_by_late_attempt(const IncomingRequests& requests, const Ob
   const bool is_undone =
       std::any_of(requests.late.begin(), requests.late.end(), [&](const auto& attempt) {
         return attempt.first == origin_of(*latest) && attempt.first != origin_of(was) &&
-               attempt.second < was.hlc;
+               attempt.second != kOutdatedExpiry && attempt.second < was.hlc;
       });
   if (KV_PLANTED(kLaterAttemptCounts)) return nullptr;
-  return is_undone ? &was : nullptr;
+  return is_undone || has_outdated_expiry(requests, *latest, was) ? &was : nullptr;
 }
 
 void Corrector::restore(const Version& hidden) {
   Clock superseded = dots_of(object_);
   superseded.add(hidden.dot);
-  issue({hidden.value, std::move(superseded)}, hidden.expires);
+  const Version& latest = *latest_of(object_.versions);
+  if (!has_outdated_expiry(requests_, latest, hidden))
+    return issue({hidden.value, std::move(superseded)}, hidden.expires);
+  // A touch is repeated as a renewal, so that it still loses to every other write.
+  Delta delta{key_, {next_dot_(), latest.hlc, hidden.value, hidden.expires}, std::move(superseded)};
+  delta.version.renewal = {origin_of(latest),
+                           std::max(hidden.renewal.at, Hlc{latest.renewal.at.bits + 1})};
+  on_issued_(apply_correction(std::move(delta), object_));
 }
 
 void Corrector::remove_deleted(const Object& before) {
@@ -191,17 +237,10 @@ void Corrector::undo(StoredRequest own, const RequestIndex& index, storage::Writ
 }
 
 void Corrector::issue(Change change, WallMs expires) {
-  KV_MARK(kDuplicateTakenBack);
-  const Dot dot = next_dot_();
   const Hlc hlc{greatest_hlc(object_).bits + 1};  // A correction must not beat newer writes.
-  Delta delta{key_, {dot, hlc, std::move(change.value), expires}, std::move(change.context)};
-  delta.context.add(dot);
-  KV_ISSUED(delta);
-  discard(object_, delta.context);
-  if (delta.version.value.has_value() || storage::policy_of(key_).is_ordered())
-    object_.versions.push_back(std::move(delta.version));
-  sort_by_dot(object_.versions);
-  on_issued_(dot);
+  Delta delta{
+      key_, {next_dot_(), hlc, std::move(change.value), expires}, std::move(change.context)};
+  on_issued_(apply_correction(std::move(delta), object_));
 }
 
 }  // namespace kv

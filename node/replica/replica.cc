@@ -557,6 +557,10 @@ absl::StatusOr<Replica::Decision> Replica::decide(const Transaction& tx, KeyWrit
                                ? absl::OkStatus()
                                : check_condition(seen_by_client, write.condition, write.token);
   if (!met.ok()) return met;
+  // A read by a faster clock covers a number that is still alive here. A put would merge with it.
+  if (write.condition == Condition::kCurrent && policy.takes_numbers() && write.token.has_value() &&
+      write.token->values == 0U && end_of_window(seen_by_client.versions) > WallMs{})
+    return absl::AbortedError("the key's window has not ended on every node yet; read it again");
   std::optional<Version> renewed;
   if (write.renews) {
     if (count_values(seen_by_client.versions) == 0)
@@ -614,8 +618,9 @@ Delta Replica::make_version(const Transaction& tx, HlcClock& hlc, KeyWrite& writ
   if (KV_PLANTED(kRenewalTakesNewTime)) decision.renewed.reset();
   if (const auto& renewed = decision.renewed; renewed.has_value()) {
     KV_MARK(kRenewed);
+    // The step of 2 also beats a correction of the renewed version (Corrector::restore).
     delta.version.renewal = {origin_of(*renewed),
-                             std::max(delta.version.hlc, Hlc{renewed->renewal.at.bits + 1})};
+                             std::max(delta.version.hlc, Hlc{renewed->renewal.at.bits + 2})};
     delta.version.hlc = renewed->hlc;
   }
   if (write.request.has_value()) {
