@@ -6,6 +6,7 @@ kv_library(kv_simulation SRCS commands.cc coverage.cc layout.cc plan.cc plan_one
                 judges/indexes.cc judges/local_judge.cc judges/majority_judge.cc judges/process_judge.cc judges/scrub_judge.cc judges/topology_judge.cc
                 bank/bank_clients.cc bank/drills.cc bank/ledger.cc bank/plan_bank.cc tracer.cc wire_text_codec.cc
                 purposes/application.cc purposes/high_scores.cc purposes/rate_limiter.cc purposes/recent_entries.cc purposes/session_store.cc
+                lifetimes/key_history.cc lifetimes/lifetime_clients.cc lifetimes/plan_lifetimes.cc lifetimes/run_lifetimes.cc lifetimes/touch_judge.cc lifetimes/window_judge.cc
                 conflicts/conflict_model.cc conflicts/oracle_conflicts.cc
                 plan_regions_redis.cc judges/field_uses.cc judges/merge_table.cc judges/region_clients.cc judges/region_uses.cc
                 judges/additions.cc judges/client_history.cc judges/client_session.cc judges/one_database.cc judges/redis_clients.cc judges/skew.cc judges/true_time.cc judges/strict_clients.cc judges/survivors.cc watch/cluster_watcher.cc watch/watchers.cc

@@ -414,13 +414,15 @@ std::string describe_bank(const BankPlan& bank) {
 std::string_view to_string(Kind kind) { return kNames[index(kind)]; }
 
 std::string to_string(const Action& action) {
-  std::string out = absl::StrCat(std::string(to_string(action.kind)), " n", action.node + 1);
+  std::string out = absl::StrCat(std::string(action.is_touch ? "touch" : to_string(action.kind)),
+                                 " n", action.node + 1);
   if (index(action.kind) >= kFirstFault)
     return absl::StrCat(out, " other ", action.other, " amount ", action.amount);
   absl::StrAppend(&out, " client ", action.client, " k", action.key, " ", to_string(action.level),
                   action.durability == Durability::kDisk ? " disk" : "", " within ", action.amount,
                   " ms");
-  if (action.kind == Kind::kPut) absl::StrAppend(&out, " v", action.value);
+  if (action.kind == Kind::kPut && !action.is_touch) absl::StrAppend(&out, " v", action.value);
+  if (action.ttl_ms > 0) absl::StrAppend(&out, " for ", action.ttl_ms, " ms");
   if (action.is_strict) out += " (strict)";
   if (action.request > 0) absl::StrAppend(&out, " as request ", action.request);
   if (action.token == TokenUse::kLastRead) out += " with the token last read";
@@ -437,6 +439,8 @@ std::string_view workload_of(std::uint64_t seed) {
   if (is_within(300, 340)) return "merge-table";
   if (is_within(440, 460)) return "purposes";
   if (is_within(700, 730)) return "sequential";
+  if (is_within(415, 435)) return "sequential-4";
+  if (is_within(220, 245)) return "lifetimes";
   if (is_within(610, 650) || is_within(964, 970)) return "wrong-clock";
   if (is_within(550, 590) || is_within(740, 790)) return "bank";
   return seed % 100 >= 92 && seed % 100 < 98 ? "redis" : "key-value";
@@ -464,7 +468,8 @@ Plan make_plan(std::uint64_t seed) {
   const std::string_view workload = workload_of(seed);
   if (workload == "one-server") return make_one_server_plan(seed);
   if (workload == "merge-table" || workload == "purposes") return make_regions_redis_plan(seed);
-  if (workload == "sequential") return make_sequential_plan(seed);
+  if (workload == "lifetimes") return make_lifetimes_plan(seed);
+  if (workload == "sequential" || workload == "sequential-4") return make_sequential_plan(seed);
   if (workload == "bank") return make_bank_plan(seed);
   Rng rng = stream(seed, "shape");
   Plan plan;
@@ -549,6 +554,7 @@ std::string describe(const Plan& plan) {
       c.redis_layout == BucketLayout::kSingle ? "all keys in one partition, " : "",
       c.redis_layout == BucketLayout::kSlots ? "hash slots, " : "",
       plan.bank.has_value() ? describe_bank(*plan.bank) : "", "format ", c.voted_format, ", ",
+      plan.lifetimes ? "touches and windows, " : "",
       plan.one_server ? "judged as one server, " : "",
       plan.regions_redis ? "judged by the merge table, " : "",
       plan.strict_keys > 0 ? absl::StrCat(plan.strict_keys, " strict keys, ") : "",

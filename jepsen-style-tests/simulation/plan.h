@@ -100,6 +100,8 @@ struct Action {
   bool is_strict = false;   // of a client of strict keys
   bool at_primary = false;  // a fault that hits the primary of the Redis database, and not `node`
   bool is_bank = false;     // a command of bank/bank_clients.h
+  bool is_touch = false;    // Only a put of the workload "lifetimes" has this and the next.
+  std::int64_t ttl_ms = 0;
 };
 
 std::string to_string(const Action& action);
@@ -153,6 +155,8 @@ struct Plan {
   bool regions_redis = false;        // or against the merge table, in several regions
   bool sequential = false;           // whether one key-value client is judged against one server
   std::int64_t clocks_apart_ms = 0;  // at most, in such a plan
+  bool uses_format_4 = false;        // whether that client also sends what needs this format
+  bool lifetimes = false;            // whether clients touch keys and write numbers that expire
   bool reforms = false;              // whether nodes join and leave
   bool upgrades = false;             // whether the cluster votes on the disk format meanwhile
   bool regions = false;              // whether these clients work in several regions, also at LOCAL
@@ -178,12 +182,13 @@ Plan make_plan(std::uint64_t seed);
 Plan make_one_server_plan(std::uint64_t seed);     // what make_plan gives for some seeds
 Plan make_regions_redis_plan(std::uint64_t seed);  // and for some others
 Plan make_bank_plan(std::uint64_t seed);           // likewise
+Plan make_lifetimes_plan(std::uint64_t seed);      // likewise
 
 // Returns the name of the seed's workload, which is one of kWorkloads.
 std::string_view workload_of(std::uint64_t seed);
-constexpr std::array<std::string_view, 8> kWorkloads{"bank",        "one-server", "merge-table",
-                                                     "purposes",    "sequential", "redis",
-                                                     "wrong-clock", "key-value"};
+constexpr std::array<std::string_view, 10> kWorkloads{
+    "bank",         "one-server", "merge-table", "purposes",    "sequential",
+    "sequential-4", "lifetimes",  "redis",       "wrong-clock", "key-value"};
 
 // Returns the layout of the database of a seed whose workload uses Redis commands.
 BucketLayout redis_layout_of(std::uint64_t seed);

@@ -238,6 +238,7 @@ std::string Scene::write(const Words& words) {
   options.level = level_of(rest);
   options.durability = has(rest, "disk") ? Durability::kDisk : Durability::kOs;
   if (has(rest, "token")) options.token = token_;
+  options.renews = words[0] == "touch";
   options.adds = has(rest, "adds");
   if (has(rest, "patient")) options.timeout_ms = 20'000;
   if (has(rest, "absent")) options.condition = Condition::kAbsent;
@@ -256,9 +257,10 @@ std::string Scene::write(const Words& words) {
                         cluster_->clients().write(node, words.at(2), words.at(3), options));
     return "";
   }
-  const WriteResult result = cluster_->clients().write_now(
-      node, words.at(2),
-      is_put ? std::optional(words.at(3) == R"("")" ? "" : words.at(3)) : std::nullopt, options);
+  std::optional<std::string> value;
+  if (is_put) value = words.at(3) == R"("")" ? "" : words.at(3);
+  if (options.renews) value = "";
+  const WriteResult result = cluster_->clients().write_now(node, words.at(2), value, options);
   if (has(rest, "session") && result.outcome == kv::Outcome::kApplied) {
     session_.hlc = std::max(session_.hlc, result.hlc);
     note_write(session_, cluster_->keys().partition_of(words.at(2)), result.dot);
@@ -664,7 +666,7 @@ std::string Scene::command(const Words& line) {
   if (cluster_ == nullptr) return "no cluster yet\n";
   const Instant began = cluster_->now();
   std::string out;
-  if (what == "put" || what == "del")
+  if (what == "put" || what == "del" || what == "touch")
     out = write(words);
   else if (what == "get")
     out = read(words);

@@ -5,6 +5,7 @@
 //
 //   cluster nodes=3 n=3 partitions=1 page=BYTES skew=MS (the limit) kept=COMMITS log=ENTRIES groups=0 (a message for each write)
 //   put NODE KEY VALUE [one|quorum|all] [disk] [token] [session] [id=REQUEST]     del NODE KEY ...     get NODE KEY [LEVEL] [session]
+//   touch NODE KEY ttl=MS ... (it takes format=4)
 //   isolate NODE   cut NODE NODE   block NODE NODE   heal   lose NODE NODE PERMILLE   delay NODE NODE MS
 //   crash NODE [power|wiped]   stop NODE   start NODE [claimed|recovered: how far it gets]   backup NODE   restore NODE [unseen]   swap NODE NODE
 //   rot NODE KEY (its object can no longer be read there)

@@ -12,6 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "jepsen-style-tests/simulation/lifetimes/run_lifetimes.h"
 #include "jepsen-style-tests/simulation/run.h"
 #include "jepsen-style-tests/simulation/sequential/run_sequential.h"
 #include "node/base/check.h"
@@ -62,8 +63,9 @@ TrialResult from_json(const Json& json) {
   dup2(errors, STDERR_FILENO);
   simulation::marks_reached = {};
   std::optional<Run> run;  // never taken apart: the process ends first
-  const Outcome outcome = plan.sequential ? play_sequential(plan, with_transcript)
-                                          : run.emplace(plan, with_transcript).play();
+  const Outcome outcome = plan.sequential  ? play_sequential(plan, with_transcript)
+                          : plan.lifetimes ? play_lifetimes(plan, with_transcript)
+                                           : run.emplace(plan, with_transcript).play();
   const std::string text = to_json(outcome).dump(-1, ' ', false, Json::error_handler_t::replace);
   for (std::size_t sent = 0; sent < text.size();) {
     const ssize_t n = write(results, text.data() + sent, text.size() - sent);

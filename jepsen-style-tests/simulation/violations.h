@@ -136,6 +136,12 @@ namespace kv::sim {
     "a rate limiter counts a request until its window ends, and no longer")                        \
   X(kSessionLife, "session-life",                                                                  \
     "a renewed session lives, and an expired one stays gone unless it was renewed concurrently")   \
+  X(kTouchYields, "touch-yields",                                                                  \
+    "a touch overwrites no put, and brings back nothing deleted or expired")                       \
+  X(kTouchKeeps, "touch-keeps", "an acknowledged touch keeps the value for its TTL")               \
+  X(kWindowFixed, "window-fixed",                                                                  \
+    "later writes of a counter, max or min join its window, and never extend it")                  \
+  X(kWindowCounts, "window-counts", "a write counts once in its window, and in no later one")      \
   X(kBestStays, "best-stays", "a score that only ZADD GT or LT changes never gets worse")          \
   X(kNewestStay, "newest-stay", "a trimmed list keeps its newest entries, in the order of time")   \
   X(kStreamIds, "stream-ids", "two regions never give out the same id in a stream")                \

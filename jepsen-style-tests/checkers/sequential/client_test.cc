@@ -34,6 +34,29 @@ TEST(SequentialClient, UsesEveryOperationOfEveryPolicy) {
   }
 }
 
+TEST(SequentialClient, UsesWhatFormat4AddsOnlyIfAsked) {
+  for (const bool is_asked : {false, true}) {
+    const Settings settings{
+        .in_session = true, .uses_format_4 = is_asked, .has_private_buckets = is_asked};
+    Generator generator(settings);
+    std::map<std::string, bool> used;
+    for (const Step& step : make_steps(1, 20, settings)) {
+      const Operation operation = generator.next(step);
+      generator.on_answer(step, operation, {});
+      used["touch"] |= operation.verb == Verb::kTouch;
+      used["has"] |= operation.verb == Verb::kHas;
+      used["size"] |= operation.verb == Verb::kSize;
+      used["bucket TTL"] |= operation.verb == Verb::kSetBucketTtl;
+      used["delete bucket"] |= operation.verb == Verb::kDeleteBucket;
+      used["if exists"] |= operation.condition == "if_exists";
+      used["reverse"] |= operation.is_reverse;
+      used["scan in a session"] |= operation.verb == Verb::kScan && operation.in_session;
+      used["window"] |= operation.bucket.holds_numbers() && operation.ttl_ms > 0;
+    }
+    EXPECT_THAT(used, testing::Each(testing::Pair(testing::_, is_asked)));
+  }
+}
+
 TEST(SequentialClient, SendsExpiryTimesAndKeepsThemInAModify) {
   Generator generator({.has_absolute_expiry = true});
   std::size_t absolute = 0;

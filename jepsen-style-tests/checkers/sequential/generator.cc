@@ -54,6 +54,23 @@ void choose_for_collection(Rng& rng, Operation& operation) {
   if (operation.policy() == "counter" && operation.verb == Verb::kPut) operation.verb = Verb::kAdd;
 }
 
+// Turns some operations into their relatives that need format 4.
+void vary_for_format_4(Rng& rng, Operation& operation) {
+  const std::string& policy = operation.bucket.policy;
+  if (operation.token.has_value() || !operation.condition.empty()) return;
+  if (operation.verb == Verb::kScan) {
+    operation.is_reverse = one_in(rng, 2);
+  } else if (operation.bucket.holds_collections()) {
+    if (policy != "set" || operation.verb != Verb::kList) return;
+    operation.verb = one_of<Verb>(rng, {Verb::kList, Verb::kHas, Verb::kSize});
+    if (operation.verb == Verb::kHas) operation.address.element = one_in(rng, 3) ? "y" : "x";
+  } else if ((policy == "lww" || policy == "strict") && one_in(rng, 3)) {
+    operation.verb = Verb::kTouch;
+  } else if (operation.verb == Verb::kDelete && one_in(rng, 2)) {
+    operation.condition = "if_exists";
+  }
+}
+
 std::string choose_value(Rng& rng, const Operation& operation) {
   const std::string& policy = operation.policy();
   if (operation.verb == Verb::kAdd) return absl::StrCat(rng.between(-20, 100));
@@ -79,38 +96,50 @@ std::int64_t expiry_to_keep(const Operation& get, const Answer& answer) {
 }
 
 bool takes_ttl(const Operation& operation) {
-  return operation.verb == Verb::kPut && !operation.removes() && operation.policy() != "max" &&
-         operation.policy() != "min";
+  if (operation.bucket.holds_numbers())
+    return operation.bucket.has_windows() &&
+           (operation.verb == Verb::kPut || operation.verb == Verb::kAdd);
+  return operation.verb == Verb::kTouch || (operation.verb == Verb::kPut && !operation.removes());
 }
 
 }  // namespace
 
-const std::vector<Bucket>& all_buckets() {
-  static const std::vector<Bucket> buckets{{"lww", "lww"},
-                                           {"siblings", "siblings"},
-                                           {"custom", "custom"},
-                                           {"fww", "fww"},
-                                           {"max", "max"},
-                                           {"min", "min"},
-                                           {"counter", "counter"},
-                                           {"register", "register"},
-                                           {"flag", "flag"},
-                                           {"set", "set"},
-                                           {"map", "map"},
-                                           {"strict", "strict"},
-                                           {"expiring", "lww", kShortTtlMs}};
+std::vector<Bucket> buckets_for(const Settings& settings) {
+  std::vector<Bucket> buckets{{"lww", "lww"},
+                              {"siblings", "siblings"},
+                              {"custom", "custom"},
+                              {"fww", "fww"},
+                              {"max", "max"},
+                              {"min", "min"},
+                              {"counter", "counter"},
+                              {"register", "register"},
+                              {"flag", "flag"},
+                              {"set", "set"},
+                              {"map", "map"},
+                              {"strict", "strict"},
+                              {"expiring", "lww", kShortTtlMs}};
+  if (settings.uses_format_4) {
+    for (const char* policy : {"lww", "set", "strict"})
+      buckets.push_back({absl::StrCat("grouped-", policy), policy, 0, ":"});
+    for (const char* policy : {"counter", "max", "min"})
+      buckets.push_back({absl::StrCat("expiring-", policy), policy, kShortTtlMs});
+  }
+  if (settings.has_private_buckets)
+    for (const char* policy : {"lww", "counter"})
+      buckets.push_back({.name = settings.prefix + policy, .policy = policy, .is_private = true});
   return buckets;
 }
 
-std::vector<Step> make_steps(std::uint64_t seed, std::size_t rounds) {
+std::vector<Step> make_steps(std::uint64_t seed, std::size_t rounds, const Settings& settings) {
   Rng rng(seed);
   std::vector<Step> steps;
-  const std::size_t buckets = all_buckets().size();
+  const std::vector<Bucket> all = buckets_for(settings);
+  const std::size_t buckets = all.size();
   for (std::size_t visit = 0; visit < rounds * buckets; ++visit) {
     const std::size_t bucket = visit % buckets;
     const auto key = static_cast<std::uint32_t>(bucket + buckets * rng.below(kKeysPerBucket));
-    const std::string& name = all_buckets()[bucket].name;
-    const std::int64_t most = name == "map" || name == "lww" ? 50 : 20;
+    const std::string& name = all[bucket].name;
+    const std::int64_t most = name == "map" || name == "lww" || all[bucket].is_private ? 50 : 20;
     for (std::int64_t left = rng.between(6, most); left > 0; --left)
       steps.push_back({key, rng.next()});
   }
@@ -120,14 +149,18 @@ std::vector<Step> make_steps(std::uint64_t seed, std::size_t rounds) {
 Operation Generator::next(const Step& step) {
   Rng rng(step.seed);
   const Key& key = keys_[step.key];
-  Operation operation{.number = ++operations_,
-                      .bucket = all_buckets()[step.key % all_buckets().size()]};
-  operation.address.key = absl::StrCat(settings_.prefix, "k", step.key, ".", key.generation);
+  Operation operation{.number = ++operations_, .bucket = buckets_[step.key % buckets_.size()]};
+  if (choose_bucket_change(rng, operation)) return operation;
+  const bool has_groups = !operation.bucket.separator.empty();
+  std::string group = settings_.prefix;
+  if (has_groups)
+    absl::StrAppend(&group, "g", step.key / buckets_.size() % 2, operation.bucket.separator);
+  operation.address.key = absl::StrCat(group, "k", step.key, ".", key.generation);
   if (key.modifies.has_value()) {
     choose_modifying_write(rng, key.tokens.back(), operation);
-  } else if (one_in(rng, 15)) {
+  } else if (one_in(rng, has_groups ? 4 : 15)) {
     operation.verb = Verb::kScan;
-    operation.prefix = settings_.prefix;
+    operation.prefix = has_groups && one_in(rng, 4) ? settings_.prefix : group;
     if (!one_in(rng, 3)) operation.address.key.clear();
     operation.limit = one_in(rng, 3) ? 2 : 0;
   } else if (operation.bucket.holds_collections()) {
@@ -135,8 +168,10 @@ Operation Generator::next(const Step& step) {
   } else {
     choose_for_key(rng, key.tokens, operation);
   }
+  if (settings_.uses_format_4) vary_for_format_4(rng, operation);
   operation.value = choose_value(rng, operation);
-  if (takes_ttl(operation) && one_in(rng, 3))
+  const bool needs_ttl = operation.verb == Verb::kTouch && operation.bucket.ttl_ms == 0;
+  if (needs_ttl || (takes_ttl(operation) && one_in(rng, 3)))
     operation.ttl_ms = one_in(rng, 3) ? kLongTtlMs : kShortTtlMs;
   operation.is_ttl_absolute =
       operation.ttl_ms > 0 && settings_.has_absolute_expiry && one_in(rng, 3);
@@ -148,6 +183,42 @@ Operation Generator::next(const Step& step) {
   return operation;
 }
 
+bool Generator::choose_bucket_change(Rng& rng, Operation& operation) const {
+  Bucket& bucket = operation.bucket;
+  if (!bucket.is_private) return false;
+  if (!created_.contains(bucket.name)) {
+    operation.verb = Verb::kCreateBucket;
+    bucket.ttl_ms = one_in(rng, 3) ? kShortTtlMs : 0;
+    bucket.separator = one_in(rng, 3) ? ":" : "";
+  } else if (one_in(rng, 25)) {
+    operation.verb = Verb::kDeleteBucket;
+  } else if (one_in(rng, 12)) {
+    operation.verb = Verb::kSetBucketTtl;
+    // A bucket of numbers cannot lose its TTL.
+    const std::int64_t lasting_ms = bucket.holds_numbers() ? kLongTtlMs : 0;
+    bucket.ttl_ms = bucket.ttl_ms == kShortTtlMs ? lasting_ms : kShortTtlMs;
+  } else {
+    return false;
+  }
+  operation.node = rng.below(settings_.nodes);
+  return true;
+}
+
+// After a failure nobody knows the state of the bucket, so the client takes another.
+void Generator::on_bucket_changed(std::size_t bucket, const Operation& operation,
+                                  const Answer& answer) {
+  buckets_[bucket] = operation.bucket;
+  if (answer.code != "OK") {
+    buckets_[bucket].name = absl::StrCat(settings_.prefix, operation.number);
+  } else if (operation.verb == Verb::kDeleteBucket) {
+    created_.erase(operation.bucket.name);
+  } else if (operation.verb == Verb::kCreateBucket) {
+    created_.insert(operation.bucket.name);
+    for (auto& [number, key] : keys_)
+      if (number % buckets_.size() == bucket) key = Key{key.generation, {}, false};
+  }
+}
+
 // What a session does not cover at ONE is sent at ALL, the only level that sees all writes at ONE.
 void Generator::choose_route(Rng& rng, Operation& operation) const {
   operation.node = rng.below(settings_.nodes);
@@ -156,14 +227,16 @@ void Generator::choose_route(Rng& rng, Operation& operation) const {
     return;
   }
   const Verb verb = operation.verb;
-  operation.in_session = verb != Verb::kScan;
+  operation.in_session = verb != Verb::kScan || operation.scans_group();
   const bool is_covered = operation.in_session && operation.condition.empty() &&
                           !(operation.policy() == "fww" && verb == Verb::kPut) &&
-                          !(operation.policy() == "strict" && verb == Verb::kGet);
+                          !(operation.policy() == "strict" && operation.is_read());
   operation.level = is_covered ? "one" : "all";
 }
 
 void Generator::on_answer(const Step& step, const Operation& operation, const Answer& answer) {
+  if (operation.changes_bucket())
+    return on_bucket_changed(step.key % buckets_.size(), operation, answer);
   Key& key = keys_[step.key];
   key.modifies.reset();
   if (answer.is_unknown) key = Key{key.generation + 1, {}, false};
@@ -171,7 +244,7 @@ void Generator::on_answer(const Step& step, const Operation& operation, const An
   if (answer.code != "OK") return;
   if (takes_ttl(operation))
     key.expires_soon |= operation.ttl_ms == kShortTtlMs || operation.bucket.ttl_ms > 0;
-  if (answer.token.empty() || operation.verb == Verb::kAdd) return;
+  if (answer.token.empty() || operation.verb == Verb::kAdd || operation.verb == Verb::kHas) return;
   Token token = operation.token.value_or(Token{});
   token.bytes = answer.token;
   if (operation.verb == Verb::kGet) {

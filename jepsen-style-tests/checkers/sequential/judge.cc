@@ -8,13 +8,17 @@
 namespace kv::sequential {
 namespace {
 
-// What a request can find in the cell: each value that is close to its expiry is there or not.
-std::vector<Cell> views_of(const Cell& cell, const Answer& answer) {
+// What a request can find in the cell: each value that is close to its expiry is there or not. The
+// increments of a counter expire together.
+std::vector<Cell> views_of(const Cell& cell, const std::string& policy, const Answer& answer) {
   std::vector<Cell> views{Cell{{}, cell.last_write}};
   for (const Stored& stored : cell.stored) {
     if (stored.expiry.latest_ms < answer.sent_ms) continue;
     for (std::size_t i = views.size(); i-- > 0;) {
-      if (stored.expiry.earliest_ms <= answer.received_ms) views.push_back(views[i]);
+      const bool follows_first = policy == "counter" && &stored != &cell.stored.front();
+      if (follows_first && views[i].stored.empty()) continue;
+      if (!follows_first && stored.expiry.earliest_ms <= answer.received_ms)
+        views.push_back(views[i]);
       views[i].stored.push_back(stored);
     }
   }
@@ -57,13 +61,19 @@ std::string outcome_text(const std::string& code, const Values& sum) {
 
 std::string Judge::check(const Operation& operation, const Answer& answer) {
   if (answer.is_unserved() && (operation.is_read() || !answer.is_unknown)) return "";
+  if (operation.changes_bucket()) {
+    if (operation.verb == Verb::kDeleteBucket) buckets_.erase(operation.bucket.name);
+    return answer.is_unknown ? "" : compare(answer.code, {"OK"});
+  }
   if (!operation.is_read() && operation.verb != Verb::kClear) return check_write(operation, answer);
   if (operation.verb == Verb::kClear && (answer.code == "OK" || answer.is_unknown)) {
     clear(operation, answer);
     return "";
   }
   if (answer.code != "OK") return compare(answer.code, {"OK"});
-  if (operation.verb != Verb::kGet) return check_rows(operation, answer);
+  if (operation.verb == Verb::kSize) return check_size(operation, answer);
+  if (operation.verb == Verb::kList || operation.verb == Verb::kScan)
+    return check_rows(operation, answer);
   return check_values(operation, operation.address, answer.values, answer);
 }
 
@@ -73,7 +83,7 @@ std::string Judge::check_values(const Operation& read, const Address& address, V
   const std::string& policy = address.type.empty() ? read.bucket.policy : address.type;
   std::set<std::string> expected;
   for (const Cell& cell : buckets_[read.bucket.name][address].cells)
-    for (const Cell& view : views_of(cell, answer))
+    for (const Cell& view : views_of(cell, policy, answer))
       expected.insert(to_string(values_of(view, policy)));
   std::sort(values.begin(), values.end());
   return compare(to_string(values), expected);
@@ -83,8 +93,11 @@ std::string Judge::check_rows(const Operation& read, const Answer& answer) {
   if (read.limit > 0 && answer.rows.size() > read.limit) return "got more rows than the limit";
   std::map<Address, Values> rows;
   std::string last_key;
+  const auto is_passed = [&](const std::string& key) {
+    return !last_key.empty() && (read.is_reverse ? key > last_key : key < last_key);
+  };
   for (const Row& row : answer.rows) {
-    if (!is_in_range(read, row.address) || row.address.key < last_key || row.values.empty() ||
+    if (!is_in_range(read, row.address) || is_passed(row.address.key) || row.values.empty() ||
         !rows.emplace(row.address, row.values).second)
       return absl::StrCat(to_string(row.address),
                           " is out of range, out of order, empty or repeated");
@@ -92,7 +105,7 @@ std::string Judge::check_rows(const Operation& read, const Answer& answer) {
   }
   const bool is_cut = read.limit > 0 && answer.rows.size() == read.limit;
   for (const auto& [address, possible] : buckets_[read.bucket.name])
-    if (is_in_range(read, address) && (!is_cut || address.key < last_key))
+    if (is_in_range(read, address) && (!is_cut || is_passed(address.key)))
       rows.try_emplace(address);
   for (const auto& [address, values] : rows)
     if (const std::string wrong = check_values(read, address, values, answer); !wrong.empty())
@@ -100,20 +113,36 @@ std::string Judge::check_rows(const Operation& read, const Answer& answer) {
   return "";
 }
 
+std::string Judge::check_size(const Operation& read, const Answer& answer) {
+  std::size_t least = 0;
+  std::size_t most = 0;
+  for (const auto& [address, possible] : buckets_[read.bucket.name]) {
+    if (!is_in_range(read, address)) continue;
+    if (!check_values(read, address, {}, answer).empty()) ++least;
+    if (check_values(read, address, {""}, answer).empty()) ++most;
+  }
+  std::set<std::string> expected;
+  for (std::size_t size = least; size <= most; ++size)
+    expected.insert(to_string(Values{std::to_string(size)}));
+  return compare(to_string(answer.values), expected);
+}
+
 std::string Judge::check_write(const Operation& write, const Answer& answer) {
   std::set<Cell>& cells = buckets_[write.bucket.name][write.address].cells;
-  const bool returns_sum = write.verb == Verb::kAdd && write.policy() == "strict";
+  // A counter returns its total only in a bucket with a TTL. The core leaves it out of a retry's answer.
+  const bool returns_sum =
+      write.verb == Verb::kAdd && (write.policy() == "strict" || !answer.values.empty());
   const std::string got = outcome_text(answer.code, answer.values);
   std::set<std::string> expected;
   std::set<Cell> next;
   if (answer.is_unknown) next = cells;
   for (const Cell& cell : cells) {
-    for (const Cell& view : views_of(cell, answer)) {
+    for (const Cell& view : views_of(cell, write.policy(), answer)) {
       for (const std::string& code : codes_for(view, write)) {
         const bool is_ok = code == "OK";
         const Cell after = is_ok ? after_write(view, write, expiry_of(view, write, answer)) : cell;
         const std::string outcome =
-            outcome_text(code, is_ok && returns_sum ? values_of(after, "strict") : Values{});
+            outcome_text(code, is_ok && returns_sum ? values_of(after, write.policy()) : Values{});
         expected.insert(outcome);
         if (!answer.is_unknown && outcome != got) continue;
         next.insert(after);

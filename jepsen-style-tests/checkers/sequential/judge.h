@@ -25,6 +25,7 @@ class Judge {
   std::string check_values(const Operation& read, const Address& address, Values values,
                            const Answer& answer);
   std::string check_rows(const Operation& read, const Answer& answer);
+  std::string check_size(const Operation& read, const Answer& answer);
   std::string check_write(const Operation& write, const Answer& answer);
   void clear(const Operation& operation, const Answer& answer);
   Expiry expiry_of(const Cell& before, const Operation& write, const Answer& answer) const;

@@ -33,7 +33,7 @@ class PlainAnswers : public testing::Test {
   }
   Values codes(const Operation& operation) {
     Values accepted;
-    for (const char* code : {"OK", "ABORTED", "ALREADY_EXISTS", "INTERNAL"})
+    for (const char* code : {"OK", "ABORTED", "ALREADY_EXISTS", "NOT_FOUND", "INTERNAL"})
       if (accepts(operation, {.code = code})) accepted.emplace_back(code);
     return accepted;
   }
@@ -208,6 +208,77 @@ TEST_F(PlainAnswers, AScanHasEachKeyOnceAndInOrder) {
   EXPECT_TRUE(accepts(scan, {.rows = {a, b}}));
   for (const auto& rows : std::vector<std::vector<Row>>{{a}, {a, a}, {b, a}, {a, c}, {a, b, c}})
     EXPECT_FALSE(accepts(scan, {.rows = rows}));
+}
+
+TEST_F(PlainAnswers, AReverseScanBeginsWithTheLastKey) {
+  const Row a{{"a"}, {"1"}}, b{{"b"}, {"1"}}, c{{"c"}, {"1"}};
+  for (const Row& row : {a, b, c}) did({.verb = Verb::kPut, .address = row.address, .value = "1"});
+  const Operation scan{.verb = Verb::kScan, .limit = 2, .is_reverse = true};
+  EXPECT_TRUE(accepts(scan, {.rows = {c, b}}));
+  for (const auto& rows : std::vector<std::vector<Row>>{{c}, {a, b}, {b, a}, {b, c}, {c, a}})
+    EXPECT_FALSE(accepts(scan, {.rows = rows}));
+}
+
+TEST_F(PlainAnswers, ATouchRenewsAValueAndOnlyAStrictOneInvalidatesTokens) {
+  const Operation touch{.verb = Verb::kTouch, .ttl_ms = 300};
+  for (const std::string policy : {"lww", "strict"}) {
+    use(policy);
+    put("a", 100);
+    const Token token = read_token({"a"});
+    did(touch);
+    pass(200);
+    must_read({"a"});
+    EXPECT_EQ(codes(put_if_current(token)), Values{policy == "lww" ? "OK" : "ABORTED"});
+    pass(200);
+    EXPECT_EQ(codes(touch), Values{"NOT_FOUND"});
+  }
+}
+
+TEST_F(PlainAnswers, ADeleteIfExistsNeedsAValue) {
+  const Operation remove{.verb = Verb::kDelete, .condition = "if_exists"};
+  put("a");
+  EXPECT_EQ(codes(remove), Values{"OK"});
+  did(remove);
+  EXPECT_EQ(codes(remove), Values{"NOT_FOUND"});
+}
+
+TEST_F(PlainAnswers, AWindowBeginsWithTheFirstWriteAndEndsAsAWhole) {
+  for (const std::string policy : {"counter", "max"}) {
+    use(policy, 100);
+    const Verb verb = policy == "max" ? Verb::kPut : Verb::kAdd;
+    did({.verb = verb, .value = "5"});
+    pass(60);
+    did({.verb = verb, .value = "2", .ttl_ms = 5000});
+    must_read({policy == "max" ? "5" : "7"});
+    pass(40);
+    EXPECT_FALSE(may_read({"2"}));
+    pass(20);
+    did({.verb = verb, .value = "1"});
+    must_read({"1"});
+  }
+}
+
+TEST_F(PlainAnswers, ASetKnowsItsSizeAndItsElements) {
+  use("set");
+  const Address x{.key = "k", .element = "x"}, y{.key = "k", .element = "y"};
+  did({.verb = Verb::kPut, .address = x});
+  did({.verb = Verb::kPut, .address = y, .ttl_ms = 100});
+  pass(200);
+  for (const std::string size : {"0", "1", "2"})
+    EXPECT_EQ(accepts({.verb = Verb::kSize, .address = {"k"}}, {.values = {size}}), size == "1");
+  EXPECT_FALSE(accepts({.verb = Verb::kHas, .address = x}));
+  EXPECT_TRUE(accepts({.verb = Verb::kHas, .address = y}));
+}
+
+TEST_F(PlainAnswers, KeysOutliveANewTtlOfTheirBucketButNotItsDeletion) {
+  put("a");
+  use("lww", 100);
+  did({.verb = Verb::kSetBucketTtl});
+  pass(200);
+  must_read({"a"});
+  did({.verb = Verb::kDeleteBucket});
+  did({.verb = Verb::kCreateBucket});
+  must_read({});
 }
 
 }  // namespace

@@ -20,7 +20,9 @@ std::string to_string(const Address& address) {
 }
 
 std::string to_string(const Operation& operation, const Answer& answer) {
-  constexpr std::array kVerbs{"get", "put", "delete", "add", "list", "clear", "scan"};
+  constexpr std::array kVerbs{
+      "get",   "put", "delete", "add",           "list",           "clear",        "scan",
+      "touch", "has", "size",   "create bucket", "set the TTL of", "delete bucket"};
   std::string text = absl::StrCat(
       "#", operation.number, " ", answer.sent_ms, "-", answer.received_ms, " ms, n",
       operation.node + 1, ", ", operation.level, operation.in_session ? " in the session: " : ": ",
@@ -30,6 +32,9 @@ std::string to_string(const Operation& operation, const Answer& answer) {
   if (operation.ttl_ms > 0) absl::StrAppend(&text, " for ", operation.ttl_ms, " ms");
   if (operation.is_ttl_absolute) absl::StrAppend(&text, " as a time");
   if (operation.kept_expiry_ms != 0) absl::StrAppend(&text, " keeping the expiry");
+  if (operation.changes_bucket()) absl::StrAppend(&text, "(", operation.bucket.ttl_ms, " ms)");
+  if (operation.scans_group()) absl::StrAppend(&text, " in the group ", operation.prefix);
+  if (operation.is_reverse) absl::StrAppend(&text, " in reverse");
   if (operation.limit > 0) absl::StrAppend(&text, " limit ", operation.limit);
   if (!operation.condition.empty()) absl::StrAppend(&text, " ", operation.condition);
   if (const auto& token = operation.token; token.has_value())

@@ -16,7 +16,11 @@ struct Bucket {
   std::string name;
   std::string policy;
   std::int64_t ttl_ms = 0;
+  std::string separator{};  // of key groups
+  bool is_private = false;  // One client creates it, changes its TTL and deletes it.
 
+  bool holds_numbers() const { return policy == "counter" || policy == "max" || policy == "min"; }
+  bool has_windows() const { return holds_numbers() && ttl_ms > 0; }
   bool holds_collections() const { return policy == "set" || policy == "map"; }
 };
 
@@ -48,6 +52,12 @@ enum class Verb : std::uint8_t {
   kList,   // reads all that a set or map holds at or below the path
   kClear,  // removes the same
   kScan,
+  kTouch,
+  kHas,   // asks whether a set has an element
+  kSize,  // counts the elements of a set
+  kCreateBucket,
+  kSetBucketTtl,  // to that of the operation's bucket
+  kDeleteBucket,
 };
 
 struct Operation {
@@ -57,13 +67,14 @@ struct Operation {
   Address address{};    // a scan starts at this key
   std::string value{};  // to put, or the amount to add
   std::optional<Token> token{};
-  std::string condition{};  // empty, "if_absent" or "if_current"
+  std::string condition{};  // empty, "if_absent", "if_current" or "if_exists"
   std::int64_t ttl_ms = 0;
   bool is_ttl_absolute = false;  // It is sent as the time at which it ends, by the client's clock.
   // Of the put of a `modify`: the expiry time that its get has returned, which the value keeps.
   std::int64_t kept_expiry_ms = 0;
   std::string prefix{};     // of a scan
   std::uint32_t limit = 0;  // of a scan; 0 means no limit
+  bool is_reverse = false;
 
   // These say how the operation is sent. The model does not look at them.
   std::size_t node = 0;
@@ -74,7 +85,14 @@ struct Operation {
   bool is_first_attempt = false;
 
   const std::string& policy() const { return address.type.empty() ? bucket.policy : address.type; }
-  bool is_read() const { return verb == Verb::kGet || verb == Verb::kList || verb == Verb::kScan; }
+  bool is_read() const {
+    return verb == Verb::kGet || verb == Verb::kList || verb == Verb::kScan || verb == Verb::kHas ||
+           verb == Verb::kSize;
+  }
+  bool changes_bucket() const { return verb >= Verb::kCreateBucket; }
+  bool scans_group() const {
+    return !bucket.separator.empty() && prefix.ends_with(bucket.separator);
+  }
   bool removes() const {
     return verb == Verb::kDelete || verb == Verb::kClear ||
            (policy() == "flag" && value == "false");
@@ -87,10 +105,12 @@ struct Row {
 };
 
 struct Answer {
-  std::string code = "OK";  // the name of a gRPC status
+  std::string code =
+      "OK";  // the name of a gRPC status; NOT_FOUND if a write needs a value and finds none
   bool is_unknown = false;  // the write has failed, but may take effect
   std::string message{};
-  Values values{};          // of a get, or the sum after an addition to a strict key
+  // Of a get; the sum after an addition to a strict key; a size; or "" if a set has the element.
+  Values values{};
   std::vector<Row> rows{};  // of a list or a scan
   std::string token{};
   std::int64_t sent_ms = 0;

@@ -36,7 +36,7 @@ bool replaces(const Operation& write, const Stored& old) {
   return !write.token.has_value() || write.token->has_seen(old.write);
 }
 
-// What a put or an addition stores. Some policies combine it with the current value.
+// What a put, an addition or a strict touch stores. Some policies combine it with the current value.
 Stored stored_by(const Cell& cell, const Operation& write, Expiry expiry) {
   const std::string& policy = write.policy();
   Stored stored{write.number, write.value, expiry};
@@ -45,10 +45,11 @@ Stored stored_by(const Cell& cell, const Operation& write, Expiry expiry) {
   if (policy == "max") stored.value = *std::max_element(both.begin(), both.end(), is_smaller);
   if (policy == "min") stored.value = *std::min_element(both.begin(), both.end(), is_smaller);
   if (policy == "custom" && !write.token.has_value()) stored.value = merge_letters(both);
-  if (policy == "strict" && write.verb == Verb::kAdd) {
-    stored.value = sum_of(both);
-    if (!cell.stored.empty()) stored.expiry = cell.stored.back().expiry;
-  }
+  if (policy == "strict" && write.verb == Verb::kAdd) stored.value = sum_of(both);
+  if (write.verb == Verb::kTouch) stored.value = both.front();
+  // Only the first write of a number says when it expires.
+  if ((write.verb == Verb::kAdd || write.bucket.holds_numbers()) && !cell.stored.empty())
+    stored.expiry = cell.stored.back().expiry;
   return stored;
 }
 
@@ -79,6 +80,8 @@ std::set<std::string> codes_for(const Cell& cell, const Operation& write) {
       write.condition == "if_absent" || (write.policy() == "fww" && write.verb == Verb::kPut);
   std::set<std::string> codes;
   if (if_absent && has_value) codes.insert("ALREADY_EXISTS");
+  if ((write.verb == Verb::kTouch || write.condition == "if_exists") && !has_value)
+    codes.insert("NOT_FOUND");
   if (if_current && !is_current(cell, write)) codes.insert("ABORTED");
   if (codes.empty()) codes.insert("OK");
   // A write or an expiry may count as a change of the value, even if it reads the same as before.
@@ -91,6 +94,10 @@ std::set<std::string> codes_for(const Cell& cell, const Operation& write) {
 }
 
 Cell after_write(Cell cell, const Operation& write, Expiry expiry) {
+  if (write.verb == Verb::kTouch && write.policy() == "lww") {  // Tokens stay valid.
+    cell.stored.back().expiry = expiry;
+    return cell;
+  }
   std::optional<Stored> added;
   if (!write.removes()) added = stored_by(cell, write, expiry);
   std::erase_if(cell.stored, [&](const Stored& old) { return replaces(write, old); });

@@ -187,8 +187,17 @@ class Driver {
     const Bucket bucket{.name = text("bucket"),
                         .policy = text("policy"),
                         .ttl = time("ttl_ms"),
-                        .merge = text("merge")};
+                        .merge = text("merge"),
+                        .separator = text("separator")};
     must(client_->create_bucket(bucket, timeout()));
+  }
+
+  void set_bucket_ttl() {
+    must(client_->set_bucket_ttl(text("bucket"), time("ttl_ms"), timeout()));
+  }
+
+  void delete_bucket() {
+    ok_["name_is_free"] = must(client_->delete_bucket(text("bucket"), timeout())).name_is_free;
   }
 
   void buckets() {
@@ -211,8 +220,18 @@ class Driver {
 
   void del() { ok_["token"] = encode_base64(must(client_->del(text("key"), writing())).token); }
 
+  void delete_if_exists() {
+    ok_["existed"] = !must(client_->delete_if_exists(text("key"), writing())).absent;
+  }
+
+  void touch() { ok_["existed"] = !must(client_->touch(text("key"), writing())).absent; }
+
   void add() {
-    const WriteResult written = must(client_->add(text("key"), amount(), writing()));
+    const WriteResult written = must(
+        writing().ttl.count() == 0
+            ? client_->add(text("key"), amount(), writing())
+            : client_->update(text("key"), {}, {.kind = LeafChange::Kind::kAdd, .amount = amount()},
+                              writing()));
     if (written.sum.has_value()) ok_["sum"] = std::to_string(*written.sum);
   }
 
@@ -260,6 +279,14 @@ class Driver {
 
   void change_element(Change kind) { update(path().empty() ? "" : "set", {.kind = kind}); }
 
+  void set_has() {
+    const Leaf leaf{
+        .path = path(), .policy = path().empty() ? "" : "set", .element = text("element")};
+    ok_["has"] = must(client_->has(text("key"), leaf, reading()));
+  }
+
+  void set_size() { ok_["size"] = must(client_->size(text("key"), path(), reading())); }
+
   void map_flag() {
     update("flag", {.kind = request_.value("on", false) ? Change::kPresent : Change::kAbsent});
   }
@@ -288,7 +315,9 @@ class Driver {
                               .prefix = text("prefix"),
                               .start = text("start"),
                               .end = text("end"),
-                              .limit = request_.value("limit", 0U)};
+                              .limit = request_.value("limit", 0U),
+                              .reverse = request_.value("reverse", false),
+                              .session = session()};
     ok_["entries"] = Json::array();
     must(client_->scan(options, [&](ScanEntry&& entry) {
       const Leaf leaf = entry.leaf.value_or(Leaf{});
@@ -339,14 +368,20 @@ class Driver {
       {"create_bucket", [this] { create_bucket(); }},
       {"buckets", [this] { buckets(); }},
       {"drop_bucket", [this] { must(client_->drop_bucket(text("bucket"), timeout())); }},
+      {"set_bucket_ttl", [this] { set_bucket_ttl(); }},
+      {"delete_bucket", [this] { delete_bucket(); }},
       {"get", [this] { get(); }},
       {"put", [this] { put(); }},
       {"delete", [this] { del(); }},
+      {"delete_if_exists", [this] { delete_if_exists(); }},
+      {"touch", [this] { touch(); }},
       {"add", [this] { add(); }},
       {"counter", [this] { counter(); }},
       {"modify", [this] { modify(); }},
       {"set_add", [this] { change_element(Change::kPresent); }},
       {"set_remove", [this] { change_element(Change::kAbsent); }},
+      {"set_has", [this] { set_has(); }},
+      {"set_size", [this] { set_size(); }},
       {"set_members", [this] { leaves(); }},
       {"map_put", [this] { update("register", {.kind = Change::kPut, .value = text("value")}); }},
       {"map_add", [this] { update("counter", {.kind = Change::kAdd, .amount = amount()}); }},

@@ -1,18 +1,22 @@
 """Sends the requests of the drivers in process/clients to one node as plain gRPC calls, without a client library."""
 
-import runpy
+import importlib
+import sys
+from typing import Any
+from unittest import mock
 
 import grpc
 
 from clients.drivers import SOURCE, Failed, run
 
-CODES = {code.value[0]: code.name for code in grpc.StatusCode}
-
 
 def compile_messages(folder):
     """Returns the classes that protoc generates from the public API, by name."""
-    run("protoc", f"-I{SOURCE}/proto", f"--python_out={folder}", "kv/v1/kv.proto", "kv/v1/status.proto")
-    return runpy.run_path(f"{folder}/kv/v1/kv_pb2.py") | runpy.run_path(f"{folder}/kv/v1/status_pb2.py")
+    files = ("kv/v1/kv", "kv/v1/admin", "kv/v1/status")
+    run("protoc", f"-I{SOURCE}/proto", f"--python_out={folder}", *(f"{file}.proto" for file in files))
+    with mock.patch.object(sys, "path", [str(folder), *sys.path]):
+        modules = [importlib.import_module(f"{file.replace('/', '.')}_pb2") for file in files]
+    return {name: value for module in modules for name, value in vars(module).items()}
 
 
 def texts(values):
@@ -25,7 +29,7 @@ def row_of(leaf):
 
 def fields_of(request):
     """The fields that have the same name in a request of the drivers and in the protocol."""
-    fields = {name: request[name] for name in ("bucket", "ttl_ms", "limit") if name in request}
+    fields = {name: request[name] for name in ("bucket", "ttl_ms", "limit", "reverse") if name in request}
     fields |= {name: request[name].encode() for name in ("key", "prefix", "start") if name in request}
     fields |= {name: bytes.fromhex(request[name]) for name in ("token", "session") if name in request}
     if "condition" in request:
@@ -49,14 +53,25 @@ class GrpcDriver:
 
     def call(self, op, **request):
         self.timeout = request["timeout_ms"] / 1000
+        if op in ("create_bucket", "set_bucket_ttl", "delete_bucket"):
+            return self.change_bucket(op, request)
         fields = fields_of(request)
         path = [field.encode() for field in request.get("path", [])]
         if op == "get":
             [got] = self.send("Get", "Get", **fields)
             return {"values": texts(got.values), "token": got.token.hex(), "session": got.session.hex()}
         if op == "scan":
-            entries = [entry for page in self.send("Scan", "Scan", **fields) for entry in page.entries]
-            return {"entries": [row_of(each.leaf) | {"key": each.key.decode(), "values": texts(each.values)} for each in entries]}
+            pages = self.send("Scan", "Scan", **fields)
+            entries = [row_of(each.leaf) | {"key": each.key.decode(), "values": texts(each.values)} for page in pages for each in page.entries]
+            return {"entries": entries, "session": pages[-1].session.hex() if pages else ""}
+        if op == "set_has":
+            [got] = self.send("Get", "Get", leaf={"element": request["element"].encode()}, **fields)
+            return {"has": bool(got.values), "session": got.session.hex()}
+        if op == "set_size":
+            return self.over_leaves("CountLeaves", fields)
+        if op in ("touch", "delete_if_exists"):
+            [done] = self.send("Update", "Write", **fields | {op: True})
+            return {"existed": not done.absent, "token": done.token.hex(), "session": done.session.hex()}
         if op == "leaves":
             [page] = self.send("Leaves", "Leaves", path=path, **fields)
             return {"leaves": [row_of(each.leaf) | {"value": each.value.decode()} for each in page.entries], "session": page.session.hex()}
@@ -67,7 +82,7 @@ class GrpcDriver:
         if op == "add":
             return self.write("Update", **change_of(op, request), **fields)
         if "policy" not in request and "element" not in request:
-            return self.clear(path, fields)
+            return self.over_leaves("DeleteLeaves", fields | {"path": path})
         leaf = {"path": path, "policy": request.get("policy", ""), "element": request.get("element", "").encode()}
         return self.write("Update", leaf=leaf, **change_of(op, request), **fields)
 
@@ -75,27 +90,30 @@ class GrpcDriver:
         [done] = self.send(method, "Write", **fields)
         return {"token": done.token.hex(), "session": done.session.hex(), "sum": str(done.sum) if done.HasField("sum") else None}
 
-    def clear(self, path, fields):
-        [page] = self.send("Leaves", "Leaves", path=path, **fields)
-        if "session" in fields:  # each request needs the session that the previous one returned
-            done = {"session": page.session.hex()}
-            for each in page.entries:
-                try:
-                    done = self.write("Update", leaf=each.leaf, remove=True, **fields | {"session": bytes.fromhex(done["session"])})
-                except Failed as failed:
-                    raise Failed("grpc", "Update", failed.error | {"unknown": True}) from None
-            return done
-        [batch] = self.send("Batch", "Batch", operations=[{"update": fields | {"leaf": each.leaf, "remove": True}} for each in page.entries])
-        for result in batch.results:
-            if result.HasField("failure"):
-                raise Failed("grpc", "Batch", {"code": CODES[result.failure.code], "unknown": True, "message": result.failure.message})
+    def over_leaves(self, method: str, fields: dict[str, Any]) -> dict[str, Any]:
+        [done] = self.send(method, method, **fields)
+        assert not done.cursor, "the client's sets and maps fit into one page"
+        return {"size": done.count, "session": done.session.hex()}
+
+    def change_bucket(self, op: str, request: dict[str, Any]) -> dict[str, Any]:
+        fields = {name: request[name] for name in ("policy", "ttl_ms", "separator") if name in request} | {"name": request["bucket"]}
+        if op == "delete_bucket":
+            [done] = self.invoke("Admin/DeleteBucket", "DeleteBucketRequest", "DeleteBucketResponse", fields)
+            return {"name_is_free": done.name_is_free}
+        if op == "create_bucket":
+            self.invoke("Admin/CreateBucket", "Bucket", "Bucket", fields)
+        else:
+            self.invoke("Admin/SetBucketTtl", "SetBucketTtlRequest", "Bucket", fields)
         return {}
 
     def send(self, method, response, **fields):
+        return self.invoke(f"KeyValue/{method}", f"{method}Request", f"{response}Response", fields)
+
+    def invoke(self, method: str, request: str, response: str, fields: dict[str, Any]) -> list[Any]:
         """Returns the list of responses. On the wire, a unary response is a stream of one message."""
-        call = self.channel.unary_stream(f"/kv.v1.KeyValue/{method}", response_deserializer=self.messages[f"{response}Response"].FromString)
+        call = self.channel.unary_stream(f"/kv.v1.{method}", response_deserializer=self.messages[response].FromString)
         try:
-            return list(call(self.messages[f"{method}Request"](**fields).SerializeToString(), timeout=self.timeout))
+            return list(call(self.messages[request](**fields).SerializeToString(), timeout=self.timeout))
         except grpc.RpcError as error:
             status = self.messages["RpcStatus"].FromString(dict(error.trailing_metadata() or ()).get("grpc-status-details-bin", b""))
             failure = self.messages["Failure"].FromString(status.details[0].value if status.details else b"")

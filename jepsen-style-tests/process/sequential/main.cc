@@ -29,6 +29,13 @@ std::string name_of(const Operation& operation) {
   const Verb verb = operation.verb;
   if (verb == Verb::kGet) return "get";
   if (verb == Verb::kScan) return "scan";
+  if (verb == Verb::kTouch) return "touch";
+  if (verb == Verb::kHas) return "set_has";
+  if (verb == Verb::kSize) return "set_size";
+  if (verb == Verb::kCreateBucket) return "create_bucket";
+  if (verb == Verb::kSetBucketTtl) return "set_bucket_ttl";
+  if (verb == Verb::kDeleteBucket) return "delete_bucket";
+  if (operation.condition == "if_exists") return "delete_if_exists";
   if (verb == Verb::kList) return "leaves";
   if (verb == Verb::kClear)
     return operation.address.path.empty() ? operation.bucket.policy + "_delete" : "map_remove";
@@ -51,12 +58,20 @@ Json request_for(const Operation& operation) {
   set("policy", operation.address.type);
   set("element", operation.address.element);
   set(operation.verb == Verb::kAdd ? "amount" : "value", operation.value);
-  set("condition", operation.condition);
+  if (operation.condition != "if_exists") set("condition", operation.condition);
   set("prefix", operation.prefix);
   if (request["op"] == "map_flag") request["on"] = !operation.removes();
   if (operation.token.has_value()) request["token"] = operation.token->bytes;
   if (operation.ttl_ms > 0) request["ttl_ms"] = operation.ttl_ms;
   if (operation.limit > 0) request["limit"] = operation.limit;
+  if (operation.is_reverse) request["reverse"] = true;
+  if (operation.verb == Verb::kCreateBucket) {
+    set("policy", operation.bucket.policy);
+    set("separator", operation.bucket.separator);
+  }
+  if (operation.verb == Verb::kSetBucketTtl ||
+      (operation.verb == Verb::kCreateBucket && operation.bucket.ttl_ms > 0))
+    request["ttl_ms"] = operation.bucket.ttl_ms;
   return request;
 }
 
@@ -66,6 +81,11 @@ Answer answer_in(const Json& reply, const Operation& operation) {
             .is_unknown = error->at("unknown"),
             .message = error->at("message")};
   const Json& ok = reply.at("ok");
+  if (!ok.value("existed", true)) return {.code = "NOT_FOUND"};
+  if (!ok.value("name_is_free", true))
+    return {.code = "FAILED_PRECONDITION", .message = "all nodes run, but the name is not free"};
+  if (operation.verb == Verb::kHas) return {.values = Values(ok.at("has").get<bool>() ? 1 : 0)};
+  if (operation.verb == Verb::kSize) return {.values = {ok.at("size").dump()}};
   Answer answer{.values = ok.value("values", Values{}), .token = ok.value("token", "")};
   if (const Json sum = ok.value("sum", Json()); sum.is_string()) answer.values.push_back(sum);
   const bool is_scan = operation.verb == Verb::kScan;
@@ -96,8 +116,9 @@ Answer exchange(const Operation& operation) {
 
 int run(const std::vector<std::string>& arguments) {
   if (arguments.size() == 1 && arguments[0] == "buckets") {
-    for (const Bucket& bucket : all_buckets())
-      std::cout << bucket.name << " " << bucket.policy << " " << bucket.ttl_ms << "\n";
+    for (const Bucket& bucket : buckets_for({.uses_format_4 = true}))
+      std::cout << bucket.name << " " << bucket.policy << " " << bucket.ttl_ms << " "
+                << bucket.separator << "\n";
     return 0;
   }
   if (arguments.size() != 5) {
@@ -107,9 +128,12 @@ int run(const std::vector<std::string>& arguments) {
   const Settings settings{.nodes = std::stoul(arguments[2]),
                           .in_session = arguments[4] == "session",
                           .prefix = arguments[3],
-                          .tolerance = kTolerance};
-  const Report report = run_client(make_steps(std::stoull(arguments[0]), std::stoul(arguments[1])),
-                                   settings, exchange);
+                          .tolerance = kTolerance,
+                          .uses_format_4 = true,
+                          .has_private_buckets = true};
+  const Report report =
+      run_client(make_steps(std::stoull(arguments[0]), std::stoul(arguments[1]), settings),
+                 settings, exchange);
   if (!report.violation.empty()) {
     std::cerr << report.violation << "\n";
     return 1;

@@ -50,10 +50,11 @@ class SequentialClient(unittest.TestCase):
         cls.commands = {name: background(INSTALLERS[name], folder / name) for name in INTERFACES if name in INSTALLERS}
         cls.messages = compile_messages(folder)
         cls.nodes = cls.enterClassContext(DistantNodes())
-        for name, policy, ttl_ms in map(str.split, run(CLIENT, "buckets").splitlines()):
+        for name, policy, ttl_ms, *separator in map(str.split, run(CLIENT, "buckets").splitlines()):
             ttl = ["--ttl", f"{ttl_ms}ms"] if int(ttl_ms) else []
+            groups = ["--separator", *separator] if separator else []
             merge = ["--merge", Path(__file__).with_name("letters.lua")] if policy == "custom" else []
-            cls.nodes.kv("bucket", "create", name, "--policy", policy, *ttl, *merge)
+            cls.nodes.kv("bucket", "create", name, "--policy", policy, *ttl, *merge, *groups)
         cls.nodes.kv("converged", "--wait")
         cls.drivers = {name: [cls.connect(name, node) for node in cls.nodes.ids] for name in INTERFACES}
 

@@ -16,7 +16,14 @@ using sequential::Verb;
 constexpr std::int64_t kLateAnswerMs = 100;
 
 storage::Bucket stored_bucket(const Operation& operation) {
-  return {find_policy(operation.bucket.policy).value(), operation.bucket.name};
+  storage::Bucket bucket{find_policy(operation.bucket.policy).value(), operation.bucket.name};
+  bucket.separator = operation.bucket.separator;
+  return bucket;
+}
+
+Partition partition_for(const Ring& ring, const Operation& operation) {
+  return ring.partition_of(storage::placement_of(stored_bucket(operation), operation.address.key),
+                           0);
 }
 
 Level core_level(const Operation& operation) {
@@ -59,7 +66,8 @@ Answer CoreApi::send(const Operation& operation, std::int64_t timeout_ms, bool i
 }
 
 Answer CoreApi::execute(const Operation& operation) {
-  if (operation.verb == Verb::kGet) return get(operation);
+  if (operation.verb == Verb::kGet || operation.verb == Verb::kHas) return get(operation);
+  if (operation.verb == Verb::kSize) return count(operation);
   if (operation.is_read()) return read_rows(operation);
   if (operation.verb == Verb::kClear) return clear(operation);
   const bool merges = operation.verb == Verb::kPut && operation.policy() == "custom" &&
@@ -95,6 +103,8 @@ Answer CoreApi::write(const Operation& operation, std::optional<std::string> sen
     options.token = checked_token(operation.token->bytes, place.key).value();
   if (operation.condition == "if_absent") options.condition = Condition::kAbsent;
   if (operation.condition == "if_current") options.condition = Condition::kCurrent;
+  if (operation.condition == "if_exists") options.condition = Condition::kPresent;
+  options.renews = operation.verb == Verb::kTouch;
   if (operation.in_session) options.after = session_.hlc;
   options.session = needs_for(operation, place.partition).value_or(Clock{});
   std::optional<std::string> value;
@@ -119,7 +129,7 @@ Answer CoreApi::write(const Operation& operation, std::optional<std::string> sen
   Answer answer{.code = absl::StatusCodeToString(result.code),
                 .is_unknown = result.outcome == kv::Outcome::kUnknown,
                 .message = result.message};
-  if (result.outcome != kv::Outcome::kApplied) return answer;
+  if (result.outcome != kv::Outcome::kApplied || options.renews) return answer;
   if (result.sum.has_value()) answer.values = {std::to_string(*result.sum)};
   answer.token = is_strict ? make_token({{}, value.has_value() ? result.hlc : Hlc{}}, place.key)
                            : token_after_write(options.token, result.dot, result.hlc,
@@ -140,7 +150,7 @@ Answer CoreApi::put_merged(Operation operation) {
 }
 
 // The client has so few keys that one page holds them all.
-Answer CoreApi::read_rows(const Operation& operation) {
+Answer CoreApi::read_rows(const Operation& operation, Clock* seen) {
   constexpr std::uint32_t kItems = 1'000;
   constexpr std::uint32_t kBytes = 1 << 20;
   const storage::Bucket bucket = stored_bucket(operation);
@@ -151,36 +161,58 @@ Answer CoreApi::read_rows(const Operation& operation) {
     ClientScan scan{
         0, partition, range.from, range.end, kItems, kBytes, core_level(operation), deadline};
     scan.session = needs_for(operation, partition);
+    if (seen != nullptr && !operation.in_session) scan.session.emplace();
+    scan.is_reverse = operation.is_reverse;
     ids[partition] = cluster_.clients().scan(operation.node, std::move(scan));
   };
-  if (operation.verb == Verb::kScan) {
+  if (operation.scans_group()) {
+    const ScanRange range = scan_range(bucket, address.key, "", operation.prefix);
+    ask(cluster_.ring().partition_of(range.group.value(), 0), range);
+  } else if (operation.verb == Verb::kScan) {
     for (std::uint32_t partition = 0; partition < cluster_.ring().partitions(); ++partition)
       ask(Partition{static_cast<std::uint16_t>(partition)},
           scan_range(bucket, address.key, "", operation.prefix));
   } else {
     const storage::KeyRange range = checked_leaves(bucket, address.key, address.path).value();
-    ask(cluster_.keys().home_of(range.from), range);
+    ask(partition_for(cluster_.ring(), operation), range);
   }
   std::vector<ClientReadReply> chunks;
   for (const auto& [partition, id] : ids) {
     chunks.push_back(await_read(id));
     if (chunks.back().code != absl::StatusCode::kOk) return status_of(chunks.back());
     if (operation.in_session) note_read(partition, chunks.back());
+    if (seen == nullptr) continue;
+    seen->join(chunks.back().session);
+    for (const ReadItem& item : chunks.back().items) seen->join(item.token.context);
   }
   const ScanPage page =
-      merge_chunks(std::move(chunks), operation.limit > 0 ? operation.limit : kItems, kBytes);
+      merge_chunks(std::move(chunks), operation.limit > 0 ? operation.limit : kItems, kBytes,
+                   operation.is_reverse);
   Answer answer;
   for (const ReadItem& item : page.items)
     answer.rows.push_back({address_of(item, operation), values_in(item, operation)});
   return answer;
 }
 
-Answer CoreApi::clear(Operation operation) {
+Answer CoreApi::count(const Operation& operation) {
   Answer listed = read_rows(operation);
+  if (listed.code != "OK") return listed;
+  return {.values = {std::to_string(listed.rows.size())}};
+}
+
+Answer CoreApi::clear(Operation operation) {
+  Clock seen;
+  Answer listed = read_rows(operation, has_delete_leaves_ ? &seen : nullptr);
   if (listed.code != "OK") return listed;
   for (const sequential::Row& row : listed.rows) {
     operation.address = row.address;
+    if (has_delete_leaves_)
+      operation.token = sequential::Token{.bytes = make_token({seen, {}}, place_of(operation).key)};
     Answer removed = write(operation);
+    if (has_delete_leaves_ && removed.code == "ABORTED") {  // A counter has grown.
+      operation.token.reset();
+      removed = write(operation);
+    }
     if (removed.code == "OK") continue;
     removed.is_unknown |= &row != &listed.rows.front();
     return removed;
@@ -204,7 +236,7 @@ Place CoreApi::place_of(const Operation& operation) const {
   const std::string key = operation.bucket.holds_collections()
                               ? checked_leaf(bucket, address.key, leaf).value()
                               : checked_key(bucket, address.key).value();
-  return {key, cluster_.keys().home_of(key)};
+  return {key, partition_for(cluster_.ring(), operation)};
 }
 
 const ClientReadReply& CoreApi::await_read(std::uint64_t id) {

@@ -10,7 +10,10 @@ namespace kv::sim {
 
 class CoreApi {
  public:
-  explicit CoreApi(Cluster& cluster) : cluster_(cluster) {}
+  // With `has_delete_leaves`, a set or map is deleted as DeleteLeaves does it. Otherwise it is deleted
+  // as by a client of an older node.
+  CoreApi(Cluster& cluster, bool has_delete_leaves)
+      : cluster_(cluster), has_delete_leaves_(has_delete_leaves) {}
 
   // Lets time pass until the answer comes. An answer that `is_lost` does not advance the session.
   sequential::Answer send(const sequential::Operation& operation, std::int64_t timeout_ms,
@@ -22,7 +25,9 @@ class CoreApi {
   sequential::Answer write(const sequential::Operation& operation,
                            std::optional<std::string> sent_value = {});
   sequential::Answer put_merged(sequential::Operation operation);
-  sequential::Answer read_rows(const sequential::Operation& operation);
+  // Adds the writes that the read has seen to `seen`, unless that is null.
+  sequential::Answer read_rows(const sequential::Operation& operation, Clock* seen = nullptr);
+  sequential::Answer count(const sequential::Operation& operation);
   sequential::Answer clear(sequential::Operation operation);
 
   std::optional<Clock> needs_for(const sequential::Operation& operation, Partition partition) const;
@@ -31,6 +36,7 @@ class CoreApi {
   const ClientReadReply& await_read(std::uint64_t id);
 
   Cluster& cluster_;
+  const bool has_delete_leaves_;
   Session session_;
   std::int64_t timeout_ms_ = 0;  // of the current operation
   // The client's wall clock at the first attempt of the latest operation, and that operation's number.

@@ -15,10 +15,15 @@ constexpr std::int64_t kSyncedAfterMs = 200;
 
 bool has_failed(const Answer& answer) { return answer.is_unknown || answer.is_unserved(); }
 
+// Two attempts of one write can begin two windows. The workload "lifetimes" judges that case.
+bool needs_all_nodes(const Operation& operation) {
+  return operation.level == "all" || (operation.bucket.has_windows() && !operation.is_read());
+}
+
 }  // namespace
 
 Answer RetryingClient::send(Operation operation) {
-  if (stall_.has_value() && (--stall_->operations_left < 0 || operation.level == "all")) {
+  if (stall_.has_value() && (--stall_->operations_left < 0 || needs_all_nodes(operation))) {
     end_stall();
     await_agreement();
   }
@@ -42,7 +47,7 @@ Answer RetryingClient::send(Operation operation) {
 
 std::pair<Answer, bool> RetryingClient::send_first(Operation& operation) {
   const bool may_begin = may_stall_ && has_attempts() && !stall_.has_value() &&
-                         operation.level != "all" &&
+                         !needs_all_nodes(operation) &&
                          (operation.is_read() || !operation.request_id.empty());
   const auto stalled_timeout_ms = [&] {
     // Without the flag, a quarter of the time must suffice to ask all replicas for the request.

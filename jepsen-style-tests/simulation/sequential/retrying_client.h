@@ -13,8 +13,12 @@ namespace kv::sim {
 class RetryingClient {
  public:
   // `delay_ms` is the longest delay of a link. Links stall only if `may_stall`.
-  RetryingClient(Cluster& cluster, Rng rng, std::int64_t delay_ms, bool may_stall)
-      : cluster_(cluster), api_(cluster), rng_(rng), delay_ms_(delay_ms), may_stall_(may_stall) {}
+  RetryingClient(Cluster& cluster, CoreApi api, Rng rng, std::int64_t delay_ms, bool may_stall)
+      : cluster_(cluster),
+        api_(std::move(api)),
+        rng_(rng),
+        delay_ms_(delay_ms),
+        may_stall_(may_stall) {}
 
   // Waits for the operation's pause, and returns the answer of its last attempt.
   sequential::Answer send(sequential::Operation operation);

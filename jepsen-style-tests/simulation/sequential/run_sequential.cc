@@ -22,7 +22,8 @@ std::int64_t set_unequal_delays(Cluster& cluster, Rng& rng) {
 }
 
 Kind counted_as(const sequential::Operation& operation) {
-  if (operation.verb == sequential::Verb::kGet) return Kind::kGet;
+  if (operation.verb == sequential::Verb::kGet || operation.verb == sequential::Verb::kHas)
+    return Kind::kGet;
   if (operation.is_read()) return Kind::kScan;
   return operation.removes() ? Kind::kDelete : Kind::kPut;
 }
@@ -40,12 +41,15 @@ Plan make_sequential_plan(std::uint64_t seed) {
   plan.cluster.shards.assign(nodes, static_cast<std::uint32_t>(1 + rng.below(2)));
   if (rng.below(2) == 0) plan.cluster.n = static_cast<std::uint32_t>(nodes);
   plan.cluster.partitions = 1U << rng.below(4);
-  if (rng.below(4) != 0) plan.cluster.voted_format = plan.cluster.core.format = kLatestFormat;
+  plan.uses_format_4 = workload_of(seed) == "sequential-4";
+  if (plan.uses_format_4 || rng.below(4) != 0)
+    plan.cluster.voted_format = plan.cluster.core.format = kLatestFormat;
   if (rng.below(2) == 0) plan.cluster.core.maintenance_interval_ms = rng.between(20, 200);
   if (rng.below(4) != 0) plan.clocks_apart_ms = rng.below(2) == 0 ? 50 : 300;
-  for (const sequential::Bucket& bucket : sequential::all_buckets())
+  const sequential::Settings settings{.uses_format_4 = plan.uses_format_4};
+  for (const sequential::Bucket& bucket : sequential::buckets_for(settings))
     if (bucket.policy != "lww") plan.policies.push_back(bucket.policy + ":");
-  for (const sequential::Step& step : sequential::make_steps(seed, 8))
+  for (const sequential::Step& step : sequential::make_steps(seed, 8, settings))
     plan.actions.push_back({.key = step.key, .value = step.seed});
   return plan;
 }
@@ -60,7 +64,8 @@ Outcome play_sequential(const Plan& plan, bool with_transcript) {
 
   Outcome outcome;
   // A stalled node would acknowledge a write at ONE, which no other node could then show.
-  RetryingClient client(cluster, stream(plan.seed, "retries"), delay_ms, !plan.sessions);
+  RetryingClient client(cluster, CoreApi(cluster, plan.uses_format_4), stream(plan.seed, "retries"),
+                        delay_ms, !plan.sessions);
   const auto send = [&](const sequential::Operation& operation) {
     sequential::Answer answer = client.send(operation);
     ++outcome.done[static_cast<std::size_t>(counted_as(operation))];
@@ -73,7 +78,8 @@ Outcome play_sequential(const Plan& plan, bool with_transcript) {
   const sequential::Settings settings{.nodes = cluster.size(),
                                       .in_session = plan.sessions,
                                       .tolerance = {plan.clocks_apart_ms + 2, 2 * delay_ms + 5},
-                                      .has_absolute_expiry = true};
+                                      .has_absolute_expiry = true,
+                                      .uses_format_4 = plan.uses_format_4};
   sequential::Report report = sequential::run_client(steps, settings, send);
 
   if (!report.violation.empty())
