@@ -800,7 +800,7 @@ components:
         acks: { type: integer, description: "Replicas that have the write." }
         token: { type: string }
         fence: { type: string, pattern: "^-?[0-9]+$", description: "The fencing token of a strict key." }
-        value: { type: string, pattern: "^-?[0-9]+$", description: "The sum, after an addition to a strict key." }
+        value: { type: string, pattern: "^-?[0-9]+$", description: "The sum, after an addition to a strict key, or to a counter whose bucket has a TTL." }
     Removed:
       type: object
       required: [outcome, removed]

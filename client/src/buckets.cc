@@ -23,7 +23,10 @@ Bucket to_bucket(const v1::Bucket& message) {
                                   ? message.lasting_counters()
                                   : message.policy() == "map" && message.ttl_ms() > 0,
           .slots = message.slots(),
-          .separator = message.separator()};
+          .separator = message.separator(),
+          .created_ttl = message.has_created_ttl_ms()
+                             ? std::optional(std::chrono::milliseconds(message.created_ttl_ms()))
+                             : std::nullopt};
 }
 
 v1::Bucket bucket_message(const Bucket& bucket) {
@@ -35,6 +38,8 @@ v1::Bucket bucket_message(const Bucket& bucket) {
   message.set_n(bucket.n);
   message.set_spread(bucket.spread);
   message.set_separator(bucket.separator);
+  if (bucket.created_ttl.has_value())
+    message.set_created_ttl_ms(static_cast<std::uint64_t>(bucket.created_ttl->count()));
   message.set_slots(bucket.slots);
   if (bucket.lasting_counters) message.set_lasting_counters(true);
   return message;

@@ -110,7 +110,6 @@ v1::UpdateRequest add_request(absl::string_view key, std::int64_t amount,
                               const WriteOptions& options) {
   auto request = write_request<v1::UpdateRequest>(key, options);
   request.set_add(amount);
-  set_lifetime(request, options);
   return request;
 }
 

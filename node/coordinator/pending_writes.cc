@@ -12,13 +12,14 @@ namespace {
 
 // A client's delete of a counter is to remove what its token has seen, and nothing else. A sum can
 // only be removed as a whole.
-absl::Status check_counter_delete(const Replica& replica, const storage::View& view,
+absl::Status check_counter_delete(const Replica& replica, const Transaction& tx,
                                   const KeyWrite& write, const ObservedKey* observed) {
   if (write.value.has_value() || !write.token.has_value() || !storage::policy_of(write.key).adds())
     return absl::OkStatus();
-  const auto object = observed != nullptr ? observed->object : replica.read(view, write.key);
+  const auto object = observed != nullptr ? observed->object : replica.read(tx.view, write.key);
   if (!object.ok()) return object.status();
-  if (!is_seen_in_part(object->versions, write.token->context)) return absl::OkStatus();
+  if (!is_seen_in_part(without_expired(object->versions, tx.expired_by()), write.token->context))
+    return absl::OkStatus();
   return absl::AbortedError(
       "the counter has changed since the token was read, and the later increments cannot be kept "
       "apart; read it again, or delete it without a token");
@@ -40,7 +41,7 @@ absl::StatusOr<Version> PendingWrites::issue(Step& step, ClientWrite& write,
                                              const ObservedKey* observed) {
   const Hlc of_token = write.token.has_value() ? write.token->hlc : Hlc{};
   Replica& replica = replicas_.at(write.partition);
-  const absl::Status exact = check_counter_delete(replica, step.tx.view, write, observed);
+  const absl::Status exact = check_counter_delete(replica, step.tx, write, observed);
   if (!exact.ok()) return exact;
   Clock seen_elsewhere;
   if (!write.session.empty() && !write.token.has_value() && !write.renews &&
@@ -78,8 +79,8 @@ Quorum PendingWrites::own_quorum(const ClientWrite& write) const {
 }
 
 void PendingWrites::wait_for(Step& step, Pending pending, Dot dot) {
-  const WriteResult result{Outcome::kApplied, absl::StatusCode::kOk, "", dot,
-                           pending.hlc,       pending.quorum.acks()};
+  const WriteResult result{Outcome::kApplied, absl::StatusCode::kOk, "",         dot,
+                           pending.hlc,       pending.quorum.acks(), pending.sum};
   const bool is_final = pending.quorum.suffices();
   replies_.answer(step, pending.asker, result, is_final);
   if (!is_final) pending_.add({dot, next_pending_++}, std::move(pending));
@@ -96,9 +97,10 @@ PendingWrites::PendingAt PendingWrites::settle(Step& step, PendingAt it) {
     if (done.quorum.has(node)) overwritten.join(replaced);
   if (!overwritten.empty())
     retract(step, done.asker.partition, {done.again->key, dot, done.hlc, std::move(overwritten)});
-  replies_.answer(step, done.asker,
-                  {Outcome::kApplied, absl::StatusCode::kOk, "", dot, done.hlc, done.quorum.acks()},
-                  true);
+  replies_.answer(
+      step, done.asker,
+      {Outcome::kApplied, absl::StatusCode::kOk, "", dot, done.hlc, done.quorum.acks(), done.sum},
+      true);
   return next;
 }
 

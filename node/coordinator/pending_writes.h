@@ -36,6 +36,7 @@ class PendingWrites {
     std::vector<NodeIndex> superseded_at{};
     // What each replica has reported that the write replaced there without having seen it.
     std::vector<std::pair<NodeIndex, Clock>> overwritten{};
+    std::optional<std::int64_t> sum{};  // That an addition to a counter with a TTL has made.
   };
 
   // The arguments outlive it.

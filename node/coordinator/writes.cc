@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
+#include "node/base/number.h"
 #include "node/base/simulation.h"
 #include "node/storage/keys.h"
 
@@ -32,6 +33,25 @@ bool has_room_for_repair(const Effects& effects) {
         repair != nullptr && repair->version.value.has_value())
       bytes += repair->version.value->size();
   return bytes < kMaxCopiedBytes;
+}
+
+// Returns the total that an addition to a counter with a TTL is about to make, so that a rate limiter
+// needs no read. Other additions ask no replica first, so they cannot know it.
+std::optional<std::int64_t> total_after(const Replica& replica, const Transaction& tx,
+                                        const KeyWrite& write, const ObservedKey* observed) {
+  if (write.ttl_ms == 0 || !write.value.has_value() || !storage::policy_of(write.key).adds())
+    return std::nullopt;
+  const auto object = observed != nullptr ? observed->object : replica.read(tx.view, write.key);
+  if (!object.ok()) return std::nullopt;
+  const std::vector<Version> shown =
+      storage::policy_of(write.key).shown(without_expired(object->versions, tx.expired_by()));
+  const auto before = to_number(shown.empty() ? "0" : shown.front().value.value_or(""));
+  const auto amount = to_number(*write.value);
+  std::int64_t total = 0;
+  if (!before.has_value() || !amount.has_value() ||
+      __builtin_add_overflow(*before, *amount, &total))
+    return std::nullopt;
+  return total;
 }
 
 // True if the write is decided by a value of which only this node's clock says that it has expired.
@@ -389,15 +409,22 @@ void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   }
   if (may_be_superseded(write) && !query.has_read_at_level()) again = write;
   const auto observed = query.observe(it->second, step.tx, write);
-  const auto made = observed.ok()
-                        ? pending_.issue(step, write, observed->has_value() ? &**observed : nullptr)
-                        : observed.status();
+  if (!observed.ok()) return replies_.reject_failed(step, write, observed.status());
+  const ObservedKey* const key = observed->has_value() ? &**observed : nullptr;
+  const std::optional<std::int64_t> total = total_after(it->second, step.tx, write, key);
+  const auto made = pending_.issue(step, write, key);
   if (!made.ok()) return replies_.reject_failed(step, write, made.status());
   if (again.has_value()) again->expires_ms = made->expires.ms;
-  pending_.wait_for(
-      step,
-      {WriteAsker(write), made->hlc, pending_.own_quorum(write), write.deadline, std::move(again)},
-      made->dot);
+  pending_.wait_for(step,
+                    {WriteAsker(write),
+                     made->hlc,
+                     pending_.own_quorum(write),
+                     write.deadline,
+                     std::move(again),
+                     {},
+                     {},
+                     total},
+                    made->dot);
 }
 
 ForwardRequest Writes::message(const Task& write, const RequestHeader& header) {

@@ -159,6 +159,7 @@ void encode(const ForwardReply& reply, Record::ForwardReply* record) {
   record->set_counter(reply.result.dot.counter);
   record->set_hlc(reply.result.hlc.bits);
   record->set_acks(reply.result.acks);
+  if (reply.result.sum.has_value()) record->set_sum(*reply.result.sum);
 }
 
 void encode(const ForwardReply& reply, Record& out) { encode(reply, out.mutable_forward_reply()); }
@@ -661,6 +662,7 @@ ForwardReply decode(Reader& in, const Record::ForwardReply& record) {
   reply.result.dot = {Actor{record.actor()}, record.counter()};
   reply.result.hlc = in.hlc(record.hlc());
   reply.result.acks = record.acks();
+  if (record.has_sum()) reply.result.sum = record.sum();
   return reply;
 }
 

@@ -92,7 +92,7 @@ TEST(Counter, TwoDeletesTakeTheSameOnce) {
 TEST(Counter, WhatANodeOfAnEarlierVersionHasWrittenCountsAsItDidThere) {
   const Version sum{{Actor{2}, 7}, Hlc{1}, "12"};
   const auto reset = kAdding.admit({{{{Actor{2}, 5}, Hlc{1}, "10"}}, {}}, kLater, {}, nullptr);
-  const Version taken{kLater, Hlc{2}, reset.value().value, reset.value().expires};
+  const Version taken{kLater, Hlc{2}, reset.value().value, reset.value().expires.value()};
   EXPECT_EQ(kAdding.shown({taken, sum}).at(0).value, "12");
   const std::string next =
       kAdding.admit({{sum}, {}}, {Actor{2}, 8}, "1", nullptr).value().value.value();

@@ -28,7 +28,8 @@ bool is_preferred(const Version& later, const Version& earlier) {
 // is what an element of a set, or a flag that is on, consists of.
 class Register final : public Policy {
  public:
-  explicit Register(PolicyKind kind) : Policy(kind) {}
+  explicit Register(PolicyKind kind)
+      : Policy(kind), is_mark_(kind == PolicyKind::kFlag || kind == PolicyKind::kSet) {}
 
   absl::StatusOr<Change> admit_put(const Object& current, Dot /*next*/, std::string value,
                                    const Clock* token) const override {
@@ -43,8 +44,13 @@ class Register final : public Policy {
     const Version* winner = nullptr;
     for (const Version& version : versions)
       if (winner == nullptr || is_preferred(version, *winner)) winner = &version;
-    return {*winner};
+    std::vector<Version> one{*winner};
+    if (is_mark_) one.front().expires = end_of_window(versions).value_or(WallMs{});
+    return one;
   }
+
+ private:
+  const bool is_mark_;  // A flag or an element is there until its last version expires.
 };
 
 }  // namespace

@@ -146,6 +146,7 @@ v1::WriteResponse response_to(const ClientWriteReply& reply, const Ring& ring,
   if (!session.empty()) response.set_session(session);
   *response.mutable_dot() = to_proto(reply.result.dot);
   response.set_token(token);
+  if (reply.result.sum.has_value()) response.set_sum(*reply.result.sum);
   response.set_acks(reply.result.acks);
   response.set_coordinator(ring.node_id(reply.coordinator));
   return response;

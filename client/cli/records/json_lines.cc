@@ -349,10 +349,13 @@ bool has_lasting_counters_by_default(const client::Bucket& bucket) {
 absl::StatusOr<JsonLine> parse_bucket(const Members& members) {
   client::Bucket bucket;
   std::int64_t ttl_ms = 0;
+  std::int64_t created_ttl_ms = -1;
   constexpr std::uint64_t kLongest = std::uint64_t{1} << 48;
   absl::Status status = first_error(
       {members.check_names({"name", "policy", "ttl_ms", "n", "merge", "spread", "slots",
-                            "max_bytes", "eviction", "lasting_counters", "separator"}),
+                            "max_bytes", "eviction", "lasting_counters", "separator",
+                            "created_ttl_ms"}),
+       take_number(members, "created_ttl_ms", kLongest, created_ttl_ms),
        take_text(members, "name", bucket.name), take_text(members, "policy", bucket.policy),
        take_text(members, "merge", bucket.merge), take_number(members, "ttl_ms", kLongest, ttl_ms),
        take_number(members, "n", 1000, bucket.n), take_flag(members, "spread", bucket.spread),
@@ -361,6 +364,7 @@ absl::StatusOr<JsonLine> parse_bucket(const Members& members) {
        take_text(members, "eviction", bucket.eviction)});
   if (!status.ok()) return status;
   bucket.ttl = std::chrono::milliseconds(ttl_ms);
+  if (created_ttl_ms >= 0) bucket.created_ttl = std::chrono::milliseconds(created_ttl_ms);
   bucket.lasting_counters = has_lasting_counters_by_default(bucket);
   status = take_flag(members, "lasting_counters", bucket.lasting_counters);
   if (!status.ok()) return status;
@@ -503,6 +507,9 @@ std::string format_json_line(const client::Bucket& bucket) {
           : absl::StrCat(",\"lasting_counters\":", bucket.lasting_counters ? "true" : "false"),
       bucket.max_bytes == 0 ? "" : absl::StrCat(",\"max_bytes\":", bucket.max_bytes),
       bucket.eviction.empty() ? "" : "," + member("eviction", bucket.eviction, false),
+      bucket.created_ttl.has_value()
+          ? absl::StrCat(",\"created_ttl_ms\":", bucket.created_ttl->count())
+          : "",
       bucket.separator.empty() ? "" : "," + member("separator", bucket.separator, false),
       bucket.merge.empty() ? "" : "," + member("merge", bucket.merge, false), "}");
 }

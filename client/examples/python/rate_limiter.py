@@ -11,10 +11,10 @@ LIMIT = 3
 def is_allowed(requests: dunlin.Bucket, caller: str) -> bool:
     """A caller's window begins with the first request. Later ones do not extend it, and the counter expires at its end.
 
-    The read also counts concurrent requests, so near the limit it may reject more of them than necessary.
+    Simultaneous requests at different nodes can get the same count. With the policy "strict" they cannot.
     """
-    requests.add(caller)
-    return requests.counter(caller) <= LIMIT
+    count = requests.add(caller).sum
+    return count is not None and count <= LIMIT
 
 
 with dunlin.connect(sys.argv[1:]) as client:

@@ -139,7 +139,8 @@ struct WriteResult {
   std::uint32_t acks = 0;     // distinct replicas that had it when this was answered
   std::string coordinator{};  // id of the replica that issued the dot
   std::uint64_t fence = 0;    // of a strict key: greater than that of each earlier write of it
-  std::optional<std::int64_t> sum{};  // of an addition to a strict key: the number that it made
+  // Of an addition to a strict key, or to a counter whose bucket has a TTL: the number that it made.
+  std::optional<std::int64_t> sum{};
   // Of touch() and delete_if_exists(): the key had no value, so nothing was written or is set above.
   bool absent = false;
 };
@@ -165,6 +166,8 @@ struct Bucket {
   // Keys that are equal up to their first separator form a key group, which is stored in one
   // partition. 1 to 8 bytes; empty: none. Not for policy redis.
   std::string separator{};
+  // The TTL before its first change, which create_bucket() accepts as well. Backups keep it.
+  std::optional<std::chrono::milliseconds> created_ttl{};
 
   friend bool operator==(const Bucket&, const Bucket&) = default;
 };
@@ -227,6 +230,7 @@ struct WriteOptions {
   Condition condition = Condition::kNone;  // not of an addition
   // How long the value is shown, by the clock of the node that coordinates it. 0: as the bucket says. Under the policies
   // counter, max and min it needs a bucket with a TTL, and counts only if this write begins the key's window.
+  // add() ignores it: to give a window its own length, add with update() and an empty Leaf.
   std::chrono::milliseconds ttl{};
   // The same as a time since 1970-01-01 UTC; it goes before `ttl`. 0: none. If it has passed, the write is kOutOfRange and
   // changes nothing.

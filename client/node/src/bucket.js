@@ -144,6 +144,8 @@ class Bucket {
   /** @type {api.Bucket["touch"]} */
   async touch(key, options = {}) {
     input.options(options, ...WRITE, "ttlMs");
+    // On the wire, 0 would mean the bucket's TTL.
+    if (options.ttlMs !== undefined) input.integer("ttlMs", options.ttlMs, 1);
     const request = this.#writeRequest(key, { touch: true }, options);
     return !(await this.#inTurn(options, (turn) => this.#send(KeyValue.Update, request, turn))).absent;
   }

@@ -105,6 +105,14 @@ class Commands(BucketCase):
                 self.assertEqual((self.kv("get brief"), self.hours_left("brief")), ("1", 1))
                 self.kv(f"bucket set {self.bucket} --ttl none", 2, "TTL")
 
+    def test_each_increment_in_a_window_gets_its_own_count(self) -> None:
+        self.create("counter --ttl 1h")
+        self.assertEqual(self.kv("incr k --request-id first", at="n2"), "1\n")
+        with ThreadPoolExecutor(20) as pool:
+            counts = pool.map(lambda _: int(self.kv("incr k", at="n1")), range(20))
+        self.assertEqual(sorted(counts), list(range(2, 22)))
+        self.assertEqual(self.kv("incr k --request-id first", at="n3"), "21\n")
+
     def test_a_set_of_several_pages(self) -> None:
         self.create("set")
         self.load([("other", "e1"), *(("k", f"e{number}") for number in range(1200))])
@@ -214,6 +222,8 @@ class Backups(BucketCase):
             target.kv("restore", self.back_up())
             self.assertEqual(content(target), content(self.nodes))
             self.assertIn(f"\tcounter\t{5 * HOUR_MS}ms\tseparator=/", target.kv("bucket", "ls").stdout)
+            # A program that still names the original TTL can start.
+            target.kv("bucket", "create", self.bucket, "--policy", "map", "--ttl", "1h")
 
     def test_a_backup_from_before_a_change_of_the_ttl(self) -> None:
         self.create("lww")

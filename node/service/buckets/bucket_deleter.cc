@@ -14,8 +14,8 @@ namespace {
 constexpr std::int64_t kDeleterPauseMs = 10;
 constexpr std::int64_t kDeleterRetryMs = 1000;
 constexpr std::int64_t kDeleterRequestMs = 5000;
-// Clients stop waiting after this long without progress here. Another node may be sweeping.
-constexpr std::int64_t kDeletionStalledMs = 900'000;
+// Clients stop waiting after this long without progress here. It is more than any write's deadline.
+constexpr std::int64_t kDeletionStalledMs = 75'000;
 // A client may ask for the number of keys for this long after the end.
 constexpr std::int64_t kEndedDeletionKeptMs = 10'000;
 
@@ -245,6 +245,10 @@ Task<BucketDeleter::Turn> BucketDeleter::take_turn(Job* job) const {
   const CatalogEntry everywhere(all.items.at(0));
   if (!everywhere.deletions().contains(job->id)) co_return Turn{};
   const std::vector<std::string> missing = unconfirmed_members(ring_, everywhere);
+  // A node that was asked confirms only after its sweep, which may take long.
+  if (std::ranges::any_of(
+          missing, [&](const std::string& id) { return deletion->second.asked.contains(id); }))
+    job->progress.last_at = monotonic_now();
   if (!missing.empty())
     co_return Turn{Turn::kAwaitsOthers,
                    absl::StrCat("it waits for ", absl::StrJoin(missing, ", "))};

@@ -28,7 +28,8 @@ std::string in_words(const storage::Bucket& bucket) {
   return absl::StrCat(
       "a bucket \"", bucket.name, "\" of policy ", std::string(policy(bucket.policy).name()),
       bucket.ttl_ms > 0 ? absl::StrCat(" and a TTL of ", bucket.ttl_ms, " ms") : "",
-      bucket.separator.empty() ? "" : absl::StrCat(" and the separator \"", bucket.separator, "\""),
+      bucket.separator.empty() ? ""
+                               : absl::StrCat(" with the separator \"", bucket.separator, "\""),
       bucket.n > 0 ? absl::StrCat(" and ", bucket.n, " replicas") : "",
       bucket.policy != PolicyKind::kMap || bucket.ttl_ms == 0 ? ""
       : bucket.rejects_counters                               ? " that rejects counters"
@@ -87,7 +88,7 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
     return absl::InvalidArgumentError(absl::StrCat("there is no policy \"", bucket.policy(),
                                                    "\"; it is one of ",
                                                    absl::StrJoin(policies_that(), ", ")));
-  const absl::Status ttl = check_ttl(bucket.ttl_ms(), *policy);
+  const absl::Status ttl = check_ttl(std::max(bucket.ttl_ms(), bucket.created_ttl_ms()), *policy);
   if (!ttl.ok()) return ttl;
   if (*policy != PolicyKind::kCustom && (!bucket.merge().empty() || !bucket.samples().empty()))
     return absl::InvalidArgumentError("a merge function and samples go with policy custom only");
@@ -132,7 +133,7 @@ absl::Status being_deleted(const std::string& name) {
       absl::StrCat("a bucket \"", name,
                    "\" was dropped, and its name is free once every node has confirmed and its "
                    "keys are deleted; `kv bucket drop ",
-                   name, "` waits for that"));
+                   name, "` shows what it waits for"));
 }
 
 absl::Status check_ttl_change(const storage::Bucket& bucket, std::uint64_t ttl_ms) {
@@ -294,6 +295,8 @@ absl::StatusOr<storage::Bucket> Buckets::preview(const v1::Bucket& bucket) const
   if (wanted->ttl_ms > 0 && policy(wanted->policy).takes_numbers())
     format = check_format(ring_, kKeyGroupsFormat, "a TTL under the policies counter, max and min");
   if (!format.ok()) return format;
+  if (bucket.has_created_ttl_ms() && ring_.format() >= kKeyGroupsFormat)
+    wanted->created_ttl_ms = bucket.created_ttl_ms();
   if (wanted->is_single_partition() && !may_be_single_partition())
     wanted->layout = BucketLayout::kHashed;
   // An older node would store counters all the same, and a backup of them could not be restored.
@@ -473,6 +476,7 @@ Task<ValueOrFailure<v1::Bucket>> Buckets::set_ttl(v1::SetBucketTtlRequest reques
   if (!valid.ok()) co_return {.failure = not_applied(valid)};
 
   storage::Bucket bucket = *entry.bucket();
+  bucket.created_ttl_ms = bucket.created_ttl_ms.value_or(bucket.ttl_ms);
   bucket.ttl_ms = static_cast<std::int64_t>(request.ttl_ms());
   bucket.rejects_counters &= bucket.ttl_ms > 0;  // Once a map may hold counters, it always may.
   const std::string change = encode_ttl_change(entry.id(), bucket);

@@ -30,6 +30,7 @@ std::optional<BucketDefinition> decode_definition(const v1::Bucket& bucket) {
                          bucket.proposed()};
   found.bucket.rejects_counters = bucket.has_lasting_counters() && !bucket.lasting_counters();
   found.bucket.separator = bucket.separator();
+  if (bucket.has_created_ttl_ms()) found.bucket.created_ttl_ms = bucket.created_ttl_ms();
   const bool is_strict = *policy == PolicyKind::kLww && !bucket.merge().empty();
   if (!found.bucket.is_single_partition() && !is_strict) return found;
   if (is_strict) found.bucket.policy = PolicyKind::kStrict;
@@ -136,6 +137,8 @@ v1::Bucket to_proto(const storage::Bucket& bucket) {
   out.set_n(bucket.n);
   out.set_spread(bucket.policy == PolicyKind::kRedis && bucket.layout == BucketLayout::kHashed);
   out.set_slots(bucket.layout == BucketLayout::kSlots);
+  if (bucket.created_ttl_ms.has_value())
+    out.set_created_ttl_ms(static_cast<std::uint64_t>(*bucket.created_ttl_ms));
   out.set_separator(bucket.separator);
   if (is_expiring_map(out)) out.set_lasting_counters(!bucket.rejects_counters);
   return out;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
+#include "node/base/number.h"
 #include "node/coordinator/request_id.h"
 #include "node/coordinator/scans/scan.h"
 #include "node/coordinator/session.h"
@@ -90,6 +91,31 @@ absl::Status check_order(const Ring& ring, const storage::Bucket& bucket,
     return absl::InvalidArgumentError(
         "a Redis database or a snapshot cannot be scanned in reverse; scan it forwards");
   return check_format(ring, kKeyGroupsFormat, "a reverse scan");
+}
+
+// The record of a request does not hold the total that it made, so a retry reads the current one.
+WriteDone with_total(const Shards& shards, const ClientWrite& addition, WriteDone done) {
+  ClientGet get{
+      0, addition.partition, addition.key, addition.level, addition.deadline, addition.session};
+  return [&shards, get = std::move(get), done = std::move(done)](v1::WriteResponse response,
+                                                                 v1::Failure failure) mutable {
+    if (failure.code() != 0 || response.has_sum())
+      return done(std::move(response), std::move(failure));
+    get.session->add({Actor{response.dot().actor()}, response.dot().counter()});
+    read_from(shards, get).start([done, response](const ClientReadReply& reply) mutable {
+      if (!is_ok(reply))
+        return done({},
+                    to_failure({Outcome::kUnknown,
+                                absl::StatusCode::kDeadlineExceeded,
+                                "it was added, but the total could not be read: " + reply.message,
+                                {},
+                                {}},
+                               ""));
+      const std::vector<Version>& shown = reply.items.front().versions;
+      response.set_sum(shown.empty() ? 0 : to_number(shown.front().value.value_or("")).value_or(0));
+      done(std::move(response), {});
+    });
+  };
 }
 
 // The answer to a touch or a conditional delete that has found no value.
@@ -284,6 +310,8 @@ void Operations::change(const Request& request, const std::string& token, Condit
         ClientWrite one{*std::move(write), 0, partition, deadline, request.first_attempt()};
         if (bucket.policy == PolicyKind::kCustom && one.value.has_value())
           return put_merged(bucket, std::move(one), *std::move(session), done, bill);
+        if (bucket.policy == PolicyKind::kCounter && one.ttl_ms > 0)
+          done = with_total(shards_, one, std::move(done));
         this->write(std::move(one), *std::move(session), std::move(done));
       });
 }
@@ -324,7 +352,6 @@ void Operations::write_strict(ClientWrite write, const std::optional<Session>& s
             response_to(reply, ring_, make_token({{}, is_delete ? Hlc{} : result.hlc}, key), same);
         if (renews) response.clear_token();
         response.set_fence(result.hlc.bits);
-        if (result.sum.has_value()) response.set_sum(*result.sum);
         done(std::move(response), {});
       };
   if (!shard.submit(std::move(write), std::move(answer))) done({}, not_applied(queue_full()));

@@ -112,7 +112,8 @@ class BucketCommand : public ClientCommand {
           if (ttl.ok()) bucket_.ttl = *ttl;
           return ttl.status();
         },
-        "For create and set: the TTL of values that are written without --ttl, or none");
+        "For create and set: the TTL of values that are written without --ttl; none or 0s for no "
+        "TTL");
     separator_given_ = flags.text(
         "--separator", "S", bucket_.separator,
         "For create: keep keys with the same part before S in one partition; 1 to 8 bytes");

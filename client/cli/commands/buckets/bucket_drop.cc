@@ -3,6 +3,8 @@
 #include <absl/strings/match.h>
 
 #include <algorithm>
+#include <chrono>
+#include <future>
 
 #include "client/cli/commands/io/output.h"
 #include "client/cli/commands/keys/deletion.h"
@@ -51,7 +53,13 @@ ExitCode drop_bucket(const std::string& name, bool is_sure, const Options& optio
         confirm_deletion("bucket " + name, all, holds(*bucket), client, options, console);
     if (sure != kOk) return sure;
   }
-  auto dropped = client.delete_bucket(name, own.timeout);
+  auto deletion =
+      std::async(std::launch::async, [&] { return client.delete_bucket(name, own.timeout); });
+  if (options.output != OutputFormat::kJson &&
+      deletion.wait_for(std::chrono::seconds(10)) != std::future_status::ready)
+    console.err << "kv: waiting for all nodes to finish deleting " << name
+                << "; they go on if you end this command. `kv status` shows nodes in trouble\n";
+  auto dropped = deletion.get();
   if (!dropped.ok() && awaits_upgrade(dropped.failure())) {
     DeletePrinter printer(own, console);
     const ExitCode read =

@@ -61,6 +61,7 @@ std::optional<client::Failure> Targets::obstacle(const client::Bucket& wanted) {
   same.lasting_counters = wanted.lasting_counters;  // matters only to the lines of counters
   same.max_bytes = wanted.max_bytes;
   same.eviction = wanted.eviction;
+  same.created_ttl = wanted.created_ttl;
   same.separator = wanted.separator;
   if (same.ttl != wanted.ttl && keeps_expiries(same)) same.ttl = wanted.ttl;
   if (same == wanted) return std::nullopt;

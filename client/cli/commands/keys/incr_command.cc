@@ -55,12 +55,14 @@ class Incr : public ClientCommand {
     // So that the number includes this addition, whatever the level.
     client::Session own;
     client::Session* const session = file.session() == nullptr ? &own : file.session();
-    const auto added = client.add(key_, amount_, write_options(options, write_, session));
+    const auto added =
+        client.update(key_, {}, {.kind = client::LeafChange::Kind::kAdd, .amount = amount_},
+                      write_options(options, write_, session));
     if (!added.ok())
       return file.save(
           report(explained(added.failure(), options, client), true, options.output, console),
           options, console);
-    // Of a strict key it is this addition's own; a get could show that of a later one.
+    // Of a strict key or a window it is this addition's own; a get could show that of a later one.
     const client::Result<client::GetResult> sum =
         added->sum.has_value() ? client::GetResult{.values = {absl::StrCat(*added->sum)}}
                                : client.get(key_, read_options(options, session));

@@ -78,6 +78,8 @@ class Attempts(Generic[T]):
         self._write = write
         self._session = session
         self._timeout = Timeout(time.monotonic() + timeout, min(_FIRST_ATTEMPT_TIME, share_of(timeout, nodes)))
+        if not is_repeatable:
+            self._timeout.attempt_time = timeout
         # An attempt that is cut short would turn a clear rejection into an unknown outcome.
         self._least_time = min(0.5, timeout / 4)
         self._may_be_applied = False

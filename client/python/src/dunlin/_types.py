@@ -85,7 +85,7 @@ class Written:
     acks: int  # replicas that had the write when it was answered
     coordinator: str
     fence: int  # of a strict key
-    sum: int | None  # after an addition to a strict key
+    sum: int | None  # after an addition to a strict key, or to a counter whose bucket has a TTL
 
 
 @dataclass(frozen=True)

@@ -56,8 +56,9 @@ class BatchResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[BatchResponse.Result, _Mapping]]] = ..., cluster_busy: bool = ...) -> None: ...
 
 class Bucket(_message.Message):
-    __slots__ = ["changed_ttl_ms", "deleted", "deletion", "dropped", "dry_run", "eviction", "lasting_counters", "max_bytes", "merge", "n", "name", "node", "pinned_to", "policy", "proposed", "samples", "separator", "slots", "spread", "ttl_ms", "whole"]
+    __slots__ = ["changed_ttl_ms", "created_ttl_ms", "deleted", "deletion", "dropped", "dry_run", "eviction", "lasting_counters", "max_bytes", "merge", "n", "name", "node", "pinned_to", "policy", "proposed", "samples", "separator", "slots", "spread", "ttl_ms", "whole"]
     CHANGED_TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    CREATED_TTL_MS_FIELD_NUMBER: _ClassVar[int]
     DELETED_FIELD_NUMBER: _ClassVar[int]
     DELETION_FIELD_NUMBER: _ClassVar[int]
     DROPPED_FIELD_NUMBER: _ClassVar[int]
@@ -79,6 +80,7 @@ class Bucket(_message.Message):
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     WHOLE_FIELD_NUMBER: _ClassVar[int]
     changed_ttl_ms: int
+    created_ttl_ms: int
     deleted: Bucket
     deletion: int
     dropped: bool
@@ -99,7 +101,7 @@ class Bucket(_message.Message):
     spread: bool
     ttl_ms: int
     whole: int
-    def __init__(self, name: _Optional[str] = ..., policy: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., merge: _Optional[str] = ..., samples: _Optional[_Iterable[bytes]] = ..., proposed: bool = ..., n: _Optional[int] = ..., dry_run: bool = ..., dropped: bool = ..., spread: bool = ..., whole: _Optional[int] = ..., max_bytes: _Optional[int] = ..., eviction: _Optional[str] = ..., pinned_to: _Optional[str] = ..., lasting_counters: bool = ..., slots: bool = ..., separator: _Optional[str] = ..., changed_ttl_ms: _Optional[int] = ..., deletion: _Optional[int] = ..., deleted: _Optional[_Union[Bucket, _Mapping]] = ..., node: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., policy: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., merge: _Optional[str] = ..., samples: _Optional[_Iterable[bytes]] = ..., proposed: bool = ..., n: _Optional[int] = ..., dry_run: bool = ..., dropped: bool = ..., spread: bool = ..., whole: _Optional[int] = ..., max_bytes: _Optional[int] = ..., eviction: _Optional[str] = ..., pinned_to: _Optional[str] = ..., lasting_counters: bool = ..., slots: bool = ..., separator: _Optional[str] = ..., changed_ttl_ms: _Optional[int] = ..., deletion: _Optional[int] = ..., deleted: _Optional[_Union[Bucket, _Mapping]] = ..., node: _Optional[str] = ..., created_ttl_ms: _Optional[int] = ...) -> None: ...
 
 class Channels(_message.Message):
     __slots__ = ["patterns"]
