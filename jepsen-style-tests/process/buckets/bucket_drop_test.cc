@@ -36,8 +36,9 @@ TEST(BucketDrop, TheNameIsFreeOnceEveryNodeHasConfirmed) {
 
   cluster.resume("n3");
   cluster.await_connected();
-  ASSERT_TRUE(eventually([&] { return cluster.at("n2")({"bucket", "ls"}).err.empty(); }))
-      << "the nodes finish the deletion by themselves";
+  ASSERT_TRUE(eventually([&] {
+    return cluster.at("n2")({"bucket", "ls"}).err.empty();
+  })) << "the nodes finish the deletion by themselves";
   const Result created = cluster.at("n2")({"bucket", "create", "carts", "--policy", "max"});
   EXPECT_EQ(created.code, 0) << created;
   // The policy of before would have taken it.
