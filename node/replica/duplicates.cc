@@ -8,6 +8,7 @@
 #include "node/base/simulation.h"
 #include "node/replica/requests/strict_archive.h"
 #include "node/resolution/sums.h"
+#include "node/resolution/undo_marks.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -211,8 +212,12 @@ void Corrector::undo(StoredRequest own, const RequestIndex& index, storage::Writ
   std::optional<WallMs> window = window_of(object_, own.dot);
   const bool is_deleted = !window.has_value();
   // If a delete has reset this attempt, the other attempt's amount must go as well.
-  for (const auto& [mine, other] : requests_.also_own)
-    if (mine == own.dot && !window.has_value()) window = window_of(object_, other);
+  Dot superfluous = own.dot;
+  for (const auto& [mine, other] : requests_.also_own) {
+    if (mine != own.dot || window.has_value()) continue;
+    window = window_of(object_, other);
+    superfluous = other;
+  }
   if (KV_PLANTED(kDeleteTakesOneAttempt) && is_deleted) return;
   if (!window.has_value()) return;
   // Without a reset, this attempt may just have expired. The other one then counts in its own window.
@@ -227,11 +232,13 @@ void Corrector::undo(StoredRequest own, const RequestIndex& index, storage::Writ
       });
   // The amount was 0, or has been subtracted before.
   if (added == 0 && !deletes_again) return;
+  if (window->ms != 0 && !deletes_again)
+    return issue({undo_mark(superfluous, added), {}}, kResetTime);
   auto change = storage::policy_of(key_).admit(
       object_, next_dot_(), deletes_again ? std::nullopt : std::optional(negative), nullptr);
   if (!change.ok()) return;  // The sum has overflowed 64 bits.
   const WallMs expires = change->expires.value_or(WallMs{});
-  // A subtraction must expire together with the amount that it takes back.
+  // A subtraction must last, like the amount that it takes back.
   if (!deletes_again && expires != *window) return;
   issue(*std::move(change), expires);
 }

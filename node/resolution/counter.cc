@@ -9,6 +9,7 @@
 #include "node/base/simulation.h"
 #include "node/resolution/policy.h"
 #include "node/resolution/sums.h"
+#include "node/resolution/undo_marks.h"
 
 namespace kv {
 namespace {
@@ -83,6 +84,7 @@ class Counter final : public Policy {
   // One version, named by the latest of them. A total of integers is limited to 64 bits.
   std::vector<Version> shown(std::vector<Version> versions) const override {
     const Resets resets = resets_in(versions);
+    const auto undone = undone_in(versions);
     const Version* latest = nullptr;
     FixedPoint total;
     bool is_decimal = false;
@@ -93,6 +95,9 @@ class Counter final : public Policy {
       if (is_less && version.dot.counter <= taken.last) continue;  // all of it
       const Sum part = sum_in(version);
       total = total + (part.number - taken.number);
+      const Dot first{version.dot.actor, std::max(part.began, taken.last + 1)};
+      for (const auto& [addition, amount] : undone)
+        if (first <= addition && addition <= version.dot) total = total - FixedPoint(amount);
       is_decimal |= part.is_decimal;
       if (latest == nullptr || is_earlier(*latest, version)) latest = &version;
     }

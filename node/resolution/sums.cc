@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "node/resolution/undo_marks.h"
 
 namespace kv {
 namespace {
@@ -115,6 +116,8 @@ bool is_seen_in_part(const std::vector<Version>& versions, const Clock& seen) {
 
 bool is_needed(const Version& version, const std::vector<Version>& beside) {
   if (!is_reset(version)) return false;
+  for (const auto& [addition, amount] : undone_in({version}))
+    if (counts(beside, addition)) return true;
   const Resets resets = resets_in({version});
   return std::any_of(beside.begin(), beside.end(),
                      [&](const Version& sum) { return takes_from(resets, sum); });

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "node/resolution/undo_marks.h"
 
 namespace kv::sim {
 namespace {
@@ -15,7 +16,7 @@ bool was_sent_with(const IssuedWrite& write, std::int64_t number) {
   return write.is_put() && static_cast<std::int64_t>(write.request.value().value) == number;
 }
 
-// Returns how often each amount counts in the sum. A correction can make that negative.
+// Returns how often each amount counts in the sum. A wrong correction can make that negative.
 std::map<std::int64_t, std::int64_t> increments_in(std::int64_t sum) {
   std::map<std::int64_t, std::int64_t> times;
   for (std::int64_t amount = 1; times.size() < kIncrementsPerKey; amount *= kIncrementBase) {
@@ -34,8 +35,9 @@ bool WindowJudge::may_be_deleted(const IssuedWrite& write) const {
   const auto first = std::ranges::find_if(history_, [&](const IssuedWrite& other) {
     return other.is_put() && other.request.value().request == write.request.value().request;
   });
-  return std::any_of(first, history_.end(),
-                     [](const IssuedWrite& other) { return !is_value(other.version); });
+  return std::any_of(first, history_.end(), [](const IssuedWrite& other) {
+    return !is_value(other.version) && undone_in({other.version}).empty();
+  });
 }
 
 void WindowJudge::check_issued(const IssuedWrite& write, const TrueTime& time) const {
@@ -85,7 +87,6 @@ void WindowJudge::check_reading(const KeyReading& reading) const {
 void WindowJudge::check_increment(std::int64_t amount, std::int64_t times,
                                   const KeyReading& reading) const {
   std::int64_t most = 0;
-  std::int64_t deletable = 0;
   bool is_seen = false;
   bool may_be_gone = false;
   for (const IssuedWrite& attempt : history_) {
@@ -94,14 +95,11 @@ void WindowJudge::check_increment(std::int64_t amount, std::int64_t times,
       return other.is_delete() && attempt.is_visible_to(other) && reading.must_see(other);
     });
     if (!is_deleted && !is_expired(attempt.version, reading.earliest)) ++most;
-    if (may_be_deleted(attempt)) ++deletable;
     is_seen |= reading.must_see(attempt);
     may_be_gone |= is_expired(attempt.version, reading.latest) || may_be_deleted(attempt);
   }
   if (reading.is_settled) most = std::min<std::int64_t>(most, 1);
-  std::int64_t least = is_seen && !may_be_gone ? 1 : 0;
-  // A delete and a concurrent correction can both subtract a superfluous attempt.
-  if (deletable > 1) least = 1 - deletable;
+  const std::int64_t least = is_seen && !may_be_gone ? 1 : 0;
   if (times < least || times > most)
     violate_(Check::kWindowCounts, absl::StrCat("the increment ", amount, " counts ", times,
                                                 " times instead of ", least, " to ", most));
