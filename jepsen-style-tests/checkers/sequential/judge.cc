@@ -131,7 +131,8 @@ std::string Judge::check_write(const Operation& write, const Answer& answer) {
   std::set<Cell>& cells = buckets_[write.bucket.name][write.address].cells;
   // A counter returns its total only in a bucket with a TTL. The core leaves it out of a retry's answer.
   const bool returns_sum =
-      write.verb == Verb::kAdd && (write.policy() == "strict" || !answer.values.empty());
+      write.verb == Verb::kAdd &&
+      (write.policy() == "strict" || (write.bucket.has_windows() && !answer.values.empty()));
   const std::string got = outcome_text(answer.code, answer.values);
   std::set<std::string> expected;
   std::set<Cell> next;
